@@ -1,6 +1,8 @@
 package consumer_test
 
 import (
+	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -67,14 +69,45 @@ func TestADeployAfterABurstDoesNotDelayItsDeadLetters(t *testing.T) {
 	}
 }
 
-// Each record of the list may have waited for its key while the later ones succeeded, and then met the outage.
-func TestFinishedRecordsAreNoEvidenceWhileNothingSucceeds(t *testing.T) {
+func TestARestartedJobHasTheEvidenceOfItsFirstRun(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		fl.burst(3000)
+		w := &picky{isBad: oneIn(30)}
+		job := func(limit time.Duration) error {
+			c := fl.member(quiet, func(c *consumer.Config) { c.UntilEnd = true })
+			defer func() { require.NoError(t, c.Close()) }()
+			return c.Run(within(t, limit), w.handle, toDeadTopic)
+		}
+		require.ErrorIs(t, job(15*time.Second), context.DeadlineExceeded)
+		require.NoError(t, job(time.Minute))
+		require.Equal(t, 100, len(fl.all("dead")))
+	}, withDeadTopic)
+}
+
+func TestAnOutageAfterADeployGivesUpOnlyTheRecordsWithEvidence(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		tr := fl.burst(1400)
-		tr.ownFor(5*time.Second, withRun(), &picky{isBad: oneIn(14)})
+		tr.ownFor(5*time.Second, withRun(), &picky{isBad: func(i int) bool { return i < 1400 && i%14 == 3 }})
 		tr.ownFor(80*time.Second, withRun(), &picky{isBad: func(int) bool { return true }})
-		require.Len(t, fl.all("dead"), 10)
+		good := slices.DeleteFunc(fl.all("dead"), func(r consumer.Record) bool { return keyNumber(r) < 1400 })
+		require.Equal(t, 10, len(good))
 	}, withDeadTopic)
+}
+
+// The handler ignores every second record, so those succeed in the outage.
+func TestDeploysInAnOutageCountNoSuccessTwice(t *testing.T) {
+	for name, start := range map[string]startsWorker{"Run": withRun(), "SetAside": withRun(consumer.SetAside(1 << 20))} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 3, func(t *testing.T, fl *fleet) {
+				const minutes = 4
+				w, tr := &picky{isBad: func(i int) bool { return i%2 == 0 }}, fl.steadyLoad(10, 0)
+				for range minutes {
+					tr.ownFor(time.Minute, start, w)
+				}
+				require.LessOrEqual(t, len(fl.all("dead")), w.good/10+10*minutes)
+			}, withDeadTopic)
+		})
+	}
 }
 
 // The handler ignores the records after the burst, so those succeed in the outage.

@@ -88,6 +88,32 @@ func TestVersion1IsWrittenWhileItFits(t *testing.T) {
 	require.Nil(t, (*List)(nil).Compact(MaxText))
 }
 
+// Groups have stored such lists, so never edit the file.
+func TestTheCountOfProvenRecordsFollowsTheEntries(t *testing.T) {
+	file, err := os.ReadFile("testdata/proven1.txt")
+	require.NoError(t, err)
+	stored, want := strings.TrimSpace(string(file)), *sample
+	want.Proven = 2
+
+	list, err := Parse(1000, stored)
+	require.NoError(t, err)
+	require.Equal(t, &want, list)
+	text, _ := want.Text(MaxText)
+	require.Equal(t, stored, text)
+	require.Equal(t, 1, list.From(1001).Proven)
+
+	text, whole := want.Text(len(stored) - 1)
+	require.True(t, whole, "no entry gives way to it")
+	require.Equal(t, released(t), text)
+
+	inRuns := failedBatches().Compact(MaxText)
+	inRuns.Proven = 3
+	text, _ = inRuns.Text(MaxText)
+	list, err = Parse(1000, text)
+	require.NoError(t, err)
+	require.Equal(t, inRuns, list)
+}
+
 func TestOnlyAWholeListOfThatOffsetIsRead(t *testing.T) {
 	text := released(t)
 	_, err := Parse(1001, text)
@@ -121,6 +147,9 @@ func FuzzParse(f *testing.F) {
 		require.LessOrEqual(t, len(text), int(room))
 		again, err := Parse(offset, text)
 		require.NoError(t, err)
+		if again != nil && again.Proven == 0 { // it is left out if it does not fit
+			list.Proven = 0
+		}
 		if whole {
 			require.Equal(t, list, again)
 		} else if again != nil {

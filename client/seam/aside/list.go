@@ -30,6 +30,9 @@
 // transactional, and has no attempts. Instead, the uvarint after the second bit says how many further entries without a
 // hash follow at the next offsets. The next distance counts from the last of them. It is written only if version 1 does
 // not fit, because a release that does not know it ignores the list.
+//
+// In both versions, a last entry at End may have List.Proven instead of a hash: the bytes 0xE7 and 0x1D, and the count in
+// two bytes. A release that does not know it ignores it, like each entry at End. It is left out if it does not fit.
 package aside
 
 import (
@@ -49,6 +52,9 @@ type List struct {
 	Epoch      int32 // a record with a higher leader epoch was written after a truncation, and is not finished
 	Waiting    int64 // about how many records the entries cover; only for display
 	Entries    []Entry
+	// Proven is how many of the failed records have had the evidence that a dead letter needs, because enough other
+	// records have succeeded meanwhile. It may be too low.
+	Proven int
 
 	// Transactional says that a transaction has committed the output of each finished record.
 	Transactional bool
@@ -83,6 +89,7 @@ func (l *List) From(offset int64) *List {
 	for _, e := range l.Entries {
 		if e.Offset < offset {
 			rest.Waiting--
+			rest.Proven--
 		}
 		if e.Offset < offset && e.Keyed {
 			e.Offset, e.Attempts = offset, 0
@@ -92,6 +99,7 @@ func (l *List) From(offset int64) *List {
 		}
 	}
 	rest.Waiting = min(max(rest.Waiting, 0), l.End-offset)
+	rest.Proven = min(max(rest.Proven, 0), len(rest.Entries))
 	slices.SortStableFunc(rest.Entries, func(a, b Entry) int {
 		return cmp.Or(cmp.Compare(a.Offset, b.Offset), cmp.Compare(a.Hash, b.Hash))
 	})

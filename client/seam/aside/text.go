@@ -22,6 +22,10 @@ const (
 
 	// maxEntries bounds the memory of a list of version 2. Version 1 cannot have as many.
 	maxEntries = 1 << 16
+
+	// The entry with List.Proven has the sum of provenMark and that count as its hash.
+	provenMark = 0xE71D << 16
+	maxProven  = 1<<16 - 1
 )
 
 // The lowest bits of an entry.
@@ -63,6 +67,13 @@ func (l *List) Text(room int) (text string, whole bool) {
 	}
 	if l.End == l.Start || forEntries < 0 {
 		return "", false
+	}
+
+	if l.Proven > 0 {
+		count := Entry{Offset: l.End, Keyed: true, Hash: provenMark + uint32(min(l.Proven, maxProven))}
+		if longer := count.append(entries, previous, 0); len(longer) <= forEntries {
+			entries = longer
+		}
 	}
 
 	b := append(l.header(), entries...)
@@ -159,6 +170,9 @@ func (r *reader) list(runs bool) *List {
 		e := Entry{Offset: at, Keyed: head&hasHash != 0}
 		if e.Keyed {
 			e.Hash = r.fixed()
+		}
+		if at == l.End && e.Hash&^maxProven == provenMark {
+			l.Proven = int(e.Hash - provenMark)
 		}
 		var further int64
 		switch {

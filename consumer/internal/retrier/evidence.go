@@ -1,10 +1,12 @@
 package retrier
 
 import (
+	"iter"
 	"maps"
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
@@ -66,6 +68,22 @@ func (r *Retrier) Doubt(topic string, d *retry.Doubt, running int, together bool
 		return t.evidence.OpenTogether(now, d, count)
 	}
 	return t.evidence.Open(now, d, count)
+}
+
+// CountProven is retry.CountProven.
+func (r *Retrier) CountProven(suspects []retry.Suspect[client.TopicPartition]) map[client.TopicPartition]int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return retry.CountProven(suspects)
+}
+
+// HandOver is retry.Doubt.HandOver for the records of a partition.
+func (r *Retrier) HandOver(doubts iter.Seq[retry.Doubt]) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for d := range doubts {
+		d.HandOver()
+	}
 }
 
 // Watch counts the successes of topics from now on. Their retries may have first failed before this process began.

@@ -29,7 +29,7 @@ import (
 //     Limit.Records is used up.
 //   - A record that returns from a retry topic may use the successes since its first failure, as far as this process
 //     has seen them.
-//   - A record in the list of a partition's former owner may use the finished records after it; see Handover.
+//   - A record keeps its evidence when its partition gets another owner; see CountProven.
 //   - In a pipe or a stream task, later records wait for the failed record. No evidence can arise there, so only
 //     Limit.Records applies.
 
@@ -63,11 +63,10 @@ type Doubt struct {
 	// To is the count of successes when its latest attempt began. The driver sets it.
 	To int64
 
-	from     int64
-	in       *Evidence // nil before Open
-	together bool      // it has failed only with its whole batch so far
-	batched  bool      // it has ever failed with its whole batch
-	listed   bool      // see Handover.Blame
+	from       int64
+	in         *Evidence // nil before Open
+	together   bool      // it has failed only with its whole batch so far
+	handedOver bool      // see Inherit
 }
 
 // Evidence says which successes of one topic have served to give a record up. The zero value is ready to use.
@@ -118,7 +117,7 @@ func (e *Evidence) Open(now time.Time, d *Doubt, count int64) *Doubt {
 func (e *Evidence) OpenTogether(now time.Time, d *Doubt, count int64) *Doubt {
 	neverAlone := d == nil || d.together
 	d = e.Open(now, d, count)
-	d.together, d.batched = neverAlone, true
+	d.together = neverAlone
 	return d
 }
 
@@ -152,7 +151,7 @@ func (d *Doubt) prove() bool {
 	if d == nil || d.in == nil {
 		return false
 	}
-	if d.provenByList() {
+	if d.handedOver {
 		return true
 	}
 	e, taken := d.in, span{d.from, d.from + successesPerRecord}

@@ -1,45 +1,50 @@
 package retry
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A partition's new owner skips the records that the former owner has finished. So it gets the bad records of a list
-// without the successes between them. After a burst, it would have almost no evidence, and would need hours for the dead
-// letters. So the skipped records count, each for one failed record with a lower offset:
+// without the successes between them. After a burst, it would have no evidence, and would need hours for the dead letters.
 //
-//	offsets    a b ··········  ··········  ··········  c ······
-//	               for a       for b       unused        too few for c
-//
-// The list does not say whether they succeeded after that record's first failure. The record may have waited for its
-// key, and then met an outage. So they count only together with a success in this process.
+// The finished records cannot stand in for that evidence. They may have succeeded before the failure, or have served
+// another record already. Only the former owner knows, so its list says how many records it could have given up.
 
-// Handover is the evidence in the list of one partition.
-type Handover struct {
-	failed  []int64 // the offsets of the records that have failed for the former owner, in order
-	proven  int     // how many of them have their successes
-	credits int     // the successes of the next one
+// Inherit notes that a former owner has had the evidence against the record.
+func (d *Doubt) Inherit() { d.handedOver = true }
+
+// MayBeProven reports whether a record would have enough successes if no other record needed any. d may be nil.
+func (d *Doubt) MayBeProven() bool {
+	return d != nil && d.in != nil && !d.together && d.To-d.from >= successesPerRecord
 }
 
-// NewHandover takes the offsets of the list's failed records, in order.
-func NewHandover(failed []int64) *Handover { return &Handover{failed: failed} }
+// HandOver uses up the evidence against a record that goes to another owner, so that it serves no record here.
+func (d *Doubt) HandOver() { d.prove() }
 
-// Skipped counts a finished record. The offsets of the calls must rise.
-func (h *Handover) Skipped(offset int64) {
-	if h.proven == len(h.failed) || offset < h.failed[h.proven] {
-		return
-	}
-	h.credits++
-	if h.credits == successesPerRecord {
-		h.proven, h.credits = h.proven+1, 0
-	}
+// A Suspect is a record that waits for another attempt, with its doubt as of its last failure.
+type Suspect[P comparable] struct {
+	Partition P
+	Doubt     Doubt
 }
 
-// Blame notes in the doubt of a record whether the list has evidence against it. h may be nil.
-func (h *Handover) Blame(offset int64, d *Doubt) {
-	if h != nil {
-		_, d.listed = slices.BinarySearch(h.failed[:h.proven], offset)
-	}
-}
+// CountProven returns how many records of each partition would have their evidence if all had to be given up now. It uses
+// none up, because they may yet succeed. It sorts its argument.
+func CountProven[P comparable](suspects []Suspect[P]) map[P]int {
+	slices.SortFunc(suspects, func(a, b Suspect[P]) int {
+		return cmp.Or(cmp.Compare(a.Doubt.To, b.Doubt.To), cmp.Compare(a.Doubt.from, b.Doubt.from))
+	})
 
-// provenByList reports whether the evidence of a Handover suffices to give a record up. It never does for the records of
-// a batch that has failed as a whole, because the list has the good ones too.
-func (d *Doubt) provenByList() bool { return d.listed && !d.batched && d.To > d.from }
+	copies, counts := map[*Evidence]*Evidence{}, map[P]int{}
+	for _, s := range suspects {
+		d := s.Doubt
+		if copies[d.in] == nil {
+			copies[d.in] = &Evidence{used: slices.Clone(d.in.used)}
+		}
+		d.in = copies[d.in]
+		if d.prove() {
+			counts[s.Partition]++
+		}
+	}
+	return counts
+}

@@ -1,47 +1,31 @@
 package retry
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestEachSkippedRecordServesOneFailedRecordBeforeIt(t *testing.T) {
-	for name, of := range map[string]struct {
-		failed []int64
-		end    int64
-		proven []int64
-	}{
-		"ten are enough":              {[]int64{0}, 11, []int64{0}},
-		"nine are not":                {[]int64{0}, 10, nil},
-		"two records need twenty":     {[]int64{0, 1}, 21, []int64{0}},
-		"neighbours share later ones": {[]int64{0, 1}, 22, []int64{0, 1}},
-		"earlier ones are useless":    {[]int64{0, 500}, 510, []int64{0}},
-		"no record has failed":        {nil, 100, nil},
-	} {
-		h := NewHandover(of.failed)
-		var proven []int64
-		for offset := range of.end {
-			if !slices.Contains(of.failed, offset) {
-				h.Skipped(offset)
-			}
-		}
-		for offset := range of.end {
-			d := doubtOf(&Evidence{}, 0, 1)
-			h.Blame(offset, d)
-			if d.prove() {
-				proven = append(proven, offset)
-			}
-		}
-		require.Equal(t, of.proven, proven, name)
+func TestThePartitionsOfATopicShareItsUnusedSuccesses(t *testing.T) {
+	var e, otherTopic Evidence
+	require.True(t, doubtOf(&e, 0, 10).prove())
+	suspects := []Suspect[string]{
+		{"a", *doubtOf(&e, 0, 40)}, {"b", *doubtOf(&e, 0, 20)}, {"a", *doubtOf(&e, 0, 40)}, {"a", *doubtOf(&e, 0, 40)},
+		{"c", *doubtOf(&otherTopic, 0, 10)},
 	}
+	for range 2 {
+		require.Equal(t, map[string]int{"a": 2, "b": 1, "c": 1}, CountProven(suspects))
+	}
+	require.True(t, doubtOf(&e, 0, 20).prove(), "counting uses none up")
 }
 
-func TestTheEvidenceOfAListLeavesTheSuccessesToOtherRecords(t *testing.T) {
-	var e Evidence
-	listed := doubtOf(&e, 0, 10)
-	listed.listed = true
-	require.True(t, listed.prove())
-	require.True(t, doubtOf(&e, 0, 10).prove())
+func TestEvidenceGoesWithItsRecordToTheNextOwner(t *testing.T) {
+	var former, e Evidence
+	doubtOf(&former, 0, 10).HandOver()
+	require.False(t, doubtOf(&former, 0, 10).prove())
+
+	d := doubtOf(&e, 0, 10)
+	d.Inherit()
+	require.True(t, d.prove())
+	require.True(t, doubtOf(&e, 0, 10).prove(), "it leaves the successes to other records")
 }
