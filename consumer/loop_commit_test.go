@@ -183,6 +183,21 @@ func TestTheConsumersCommitInServeNeverLetsACommitPassTheCurrentRecord(t *testin
 	}
 }
 
+func TestACommitAfterTheLoopOfAHandlerGivesNoWarningAtAStop(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.writeTo("orders", 0, 10)
+		fl.writeTo("orders", 1, 7)
+		c, log := fl.logged()
+		_ = c.Serve(within(t, 2*time.Second), func(ctx context.Context, claim *consumer.Claim) error {
+			eachOf(claim.Records(ctx), func(consumer.Record) {})
+			return c.Commit(context.WithoutCancel(ctx))
+		})
+		require.NoError(t, c.Close())
+		require.Equal(t, map[int32]int64{0: 10, 1: 7}, fl.committed(0, 1))
+		require.Empty(t, log.Lines("automatic commits"))
+	})
+}
+
 // The handler of partition 1 has only collected its records when the other one commits.
 func TestWhoseRecordsTheConsumersCommitIncludesInServe(t *testing.T) {
 	fromAnotherGoroutine := func(ctx context.Context, c *consumer.Consumer) {
