@@ -183,18 +183,23 @@ func TestTheConsumersCommitInServeNeverLetsACommitPassTheCurrentRecord(t *testin
 	}
 }
 
-func TestACommitAfterTheLoopOfAHandlerGivesNoWarningAtAStop(t *testing.T) {
+// Both handlers collect their records until the stop. The one of partition 1 then fails to store them.
+func TestAHandlersCommitAtAStopEndsTheAutomaticCommits(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		fl.writeTo("orders", 0, 10)
 		fl.writeTo("orders", 1, 7)
-		c, log := fl.logged()
+		c := fl.member(quiet)
 		_ = c.Serve(within(t, 2*time.Second), func(ctx context.Context, claim *consumer.Claim) error {
 			eachOf(claim.Records(ctx), func(consumer.Record) {})
+			if claim.TopicPartition().Partition == 1 {
+				time.Sleep(time.Second)
+				return errWrite
+			}
 			return c.Commit(context.WithoutCancel(ctx))
 		})
 		require.NoError(t, c.Close())
-		require.Equal(t, map[int32]int64{0: 10, 1: 7}, fl.committed(0, 1))
-		require.Empty(t, log.Lines("automatic commits"))
+		committed := fl.committed(0, 1)
+		require.Equal(t, []int64{10, 0}, []int64{committed[0], committed[1]})
 	})
 }
 

@@ -176,8 +176,6 @@ type Pump interface {
 	Check(w *StallWatch, now time.Time) (*Stall, string)
 	// CallersClaim returns the claim whose handler of Serve runs on the calling goroutine, or nil.
 	CallersClaim() *Claim
-	// IsStopping reports whether no more handlers may start. It needs no lock.
-	IsStopping() bool
 }
 
 // Install lets f deliver the records. The caller has the reader. A pump of deliveries stays installed between the
