@@ -48,6 +48,12 @@ func (w Writer) Write(ctx context.Context, list []producer.Record) []error {
 	return errs
 }
 
+// TimedOut reports whether Write has given up waiting for the brokers. A topic that does not exist is no such case.
+func TimedOut(err error) bool {
+	return errors.Is(err, producer.ErrDeliveryTimeout) || errors.Is(err, producer.ErrBufferFull) ||
+		(client.Retriable(err) && !errors.Is(err, client.ErrUnknownTopic))
+}
+
 func (w Writer) sendAll(ctx context.Context, list []producer.Record) []error {
 	errs := make([]error, len(list))
 	if len(list) == 1 && !w.isLarge(list[0]) {
