@@ -142,7 +142,7 @@ func (f *fixture) audit(end time.Duration) {
 			f.out.Add(failed, 1)
 		case it.skipped:
 			f.out.Add(skipped, 1)
-		case it.handled == 0 && (it.dead == 0 || f.is("share")): // a share group of the release drops its dead letters
+		case it.handled == 0 && it.dead == 0:
 			f.out.Add(lost, 1)
 			delays = append(delays, end-max(0, it.due))
 		case it.dead > 0 && it.failures > 1: // with a retry topic, a record gets only two attempts

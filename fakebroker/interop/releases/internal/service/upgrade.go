@@ -82,8 +82,8 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 
 	hasBadJobs := p.is("share") && needEvidence > 0
 	if hasBadJobs && !hasLimit {
-		list = step(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
-		draw.Say("On both sides, the handler returns Unavailable in an outage, as that step says.")
+		list = with(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
+		draw.Say("Its handler returns Unavailable in an outage.")
 		p.mu.Lock()
 		p.marksOutages = true
 		p.mu.Unlock()
