@@ -326,7 +326,7 @@ func outlastsRefusals(t *testing.T, c *consumer.Consumer, records int, retryAfte
 		}
 		l.add(r)
 		return nil
-	})
+	}, toDeadJobs)
 	for range 9 {
 		time.Sleep(time.Minute)
 		require.NoError(t, c.Client().Live())
@@ -363,7 +363,7 @@ func TestAStopWaitsForNoRest(t *testing.T) {
 					return busyFor(3 * time.Second)
 				}
 				return nil
-			}, consumer.GracePeriod(20*time.Second)))
+			}, consumer.GracePeriod(20*time.Second), toDeadJobs))
 			assert.Positive(t, refusedCalls(c.Client()))
 			assert.Less(t, time.Since(began), 11*time.Second)
 		}
@@ -406,7 +406,7 @@ func TestBusyFollowsALimitInAShareGroup(t *testing.T) {
 			running(t, sharer(t, own), func(ctx context.Context, r consumer.Record) error {
 				assert.Equal(t, 1, consumer.Attempt(ctx))
 				return api.handle(ctx, r)
-			}, consumer.Concurrency(workers))
+			}, consumer.Concurrency(workers), toDeadJobs)
 			time.Sleep(6 * time.Second)
 			assert.Less(t, api.keepsUp(t, 5000), 20*time.Second)
 			assert.NotEmpty(t, log.Lines("cause=busy", errTooMany.Error()))
@@ -428,7 +428,7 @@ func TestRefusedJobsStopNoShareMember(t *testing.T) {
 				}
 				l.add(r)
 				return nil
-			})
+			}, toDeadJobs)
 			time.Sleep(8 * time.Minute)
 			assert.EqualValues(t, 100-refused, l.len())
 		})
@@ -448,7 +448,7 @@ func TestTheWarningNamesARefusedJob(t *testing.T) {
 				time.Sleep(10 * time.Millisecond)
 				l.add(r)
 				return nil
-			}, consumer.Concurrency(workers))
+			}, consumer.Concurrency(workers), toDeadJobs)
 			time.Sleep(36 * time.Second)
 			assert.Equal(t, 199, l.len())
 			assert.NotEmpty(t, log.Lines("cause=handler", "-0 offset 3 has been refused", errTooMany.Error()), log.String())

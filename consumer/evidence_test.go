@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
@@ -265,75 +264,6 @@ func TestTheBadRecordsOfAQuietTopicBecomeDeadLetters(t *testing.T) {
 	}, fakebroker.Topic("dead", 1))
 }
 
-func TestAnOutageDropsNoJob(t *testing.T) {
-	for name, call := range map[string]time.Duration{"quick calls": 0, "calls that outlast its start and end": time.Second} {
-		t.Run(name, func(t *testing.T) {
-			wiretest.LongTest(t)
-			share(t, 0, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
-				var l tally
-				down := time.Now().Add(10 * time.Second)
-				handle := l.failing(func(r consumer.Record) bool {
-					since := time.Since(down)
-					fails := since >= 0 && since < 5*time.Minute
-					if !fails || r.Offset%100 == 0 {
-						time.Sleep(call)
-					}
-					return fails
-				})
-				running(t, sharer(t, cl), handle, consumer.Concurrency(64))
-				sendSteadily(t, cl, "orders", 30, 100)
-				time.Sleep(6 * time.Minute)
-				l.once(t, 3000)
-				require.Zero(t, cl.Metrics().DeadLetters)
-			})
-		})
-	}
-}
-
-func TestAWrongGoTypeDropsNoJobAndIsReported(t *testing.T) {
-	wiretest.LongTest(t)
-	share(t, 3000, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
-		own, log := logging(t, k, slog.LevelWarn)
-		defer own.Close()
-		c := sharer(t, own)
-		typed := consumer.NewTyped(c, consumer.String, consumer.JSON[[]string])
-		var run sync.WaitGroup
-		run.Go(func() {
-			_ = typed.Run(within(t, 2*time.Minute), func(context.Context, consumer.TypedRecord[string, []string]) error { return nil })
-		})
-		time.Sleep(30 * time.Second)
-		require.NotEmpty(t, log.Lines("keep failing", "cannot unmarshal", "return Permanent", "dead-letter topic"))
-		require.Contains(t, problemsOf(c), "cannot unmarshal")
-		run.Wait()
-		require.NoError(t, c.Close())
-
-		var l tally
-		running(t, sharer(t, cl), l.handle)
-		time.Sleep(time.Minute)
-		l.once(t, 3000)
-	})
-}
-
-func TestALoneBadJobStaysAndIsReported(t *testing.T) {
-	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
-		own, log := logging(t, k, slog.LevelWarn)
-		defer own.Close()
-		var l tally
-		running(t, sharer(t, own), l.failing(func(r consumer.Record) bool { return r.Offset == 0 }))
-		time.Sleep(30 * time.Second)
-		require.NotEmpty(t, log.Lines("keep failing", errWrite.Error(), "return Permanent", "dead-letter topic"))
-		require.NotEmpty(t, own.Metrics().Waits)
-		require.Zero(t, own.Metrics().DeadLetters)
-
-		write(t, cl, "orders", 1, 100)
-		time.Sleep(5 * time.Minute)
-		l.once(t, 100)
-		require.Zero(t, own.Metrics().DeadLetters, "the success of other jobs drops none")
-		require.Contains(t, fmt.Sprint(own.Metrics().Waits), "offset 0 ")
-		require.Contains(t, fmt.Sprint(own.Metrics().Waits), "there is no dead-letter topic")
-	})
-}
-
 // The broker delivers only 2,000 records from the first unfinished one on. When those are done, no evidence can come.
 func TestBadJobsDoNotStopAQueueWithADeadLetterTopic(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -348,7 +278,6 @@ func TestBadJobsDoNotStopAQueueWithADeadLetterTopic(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			share(t, 6000, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
-				require.NoError(t, k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "dead", Partitions: 1}))
 				var l tally
 				for range c.members {
 					running(t, sharer(t, cl), l.failing(func(r consumer.Record) bool {

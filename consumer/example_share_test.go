@@ -55,7 +55,7 @@ func ExampleShareGroup() {
 			stop()
 		}
 		return nil
-	}, consumer.Concurrency(1))
+	}, consumer.DeadLetter("jobs-dead"), consumer.Concurrency(1))
 	fmt.Println(errors.Is(err, context.Canceled))
 	// Output:
 	// done: mend

@@ -37,7 +37,7 @@ func (e *RecordError) Unwrap() error { return e.Err }
 
 // Permanent marks a handler's error as one that no retry can fix, for example because the record is invalid (a poison
 // pill). [Consumer.Run] writes the record to the [DeadLetter] topic without a retry. If there is no dead-letter topic,
-// Run returns a [*RecordError], or drops the record in a share group.
+// Run returns a [*RecordError], or rejects the record in a share group.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

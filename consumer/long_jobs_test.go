@@ -61,7 +61,7 @@ func TestLongJobsWithinTheirLimitAreNoWait(t *testing.T) {
 func TestAQueueOfLongJobsIsNoWait(t *testing.T) {
 	share(t, 200, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
 		c := sharer(t, cl, slowPolls)
-		stop := running(t, c, taking(time.Minute))
+		stop := running(t, c, taking(time.Minute), toDeadJobs)
 		defer stop()
 		time.Sleep(70 * time.Second) // the first jobs show what is usual
 		requireNoWaits(t, c, 5*time.Minute)
@@ -76,7 +76,7 @@ func TestAQueueWhoseHandlersHangIsStuck(t *testing.T) {
 		stop := running(t, c, func(context.Context, consumer.Record) error {
 			<-hung
 			return nil
-		}, consumer.Concurrency(2))
+		}, consumer.Concurrency(2), toDeadJobs)
 		defer stop()
 		defer close(hung)
 
@@ -126,7 +126,7 @@ func TestACircuitBreakerDropsNoJob(t *testing.T) {
 				})
 			}
 			return consumer.Unavailable(errWrite)
-		})
+		}, toDeadJobs)
 		defer stop()
 		time.Sleep(24 * time.Minute)
 		l.once(t, 100)
@@ -143,7 +143,7 @@ func TestAShortOutageWithPlainErrorsDropsFewJobs(t *testing.T) {
 				return errWrite
 			}
 			return l.handle(ctx, r)
-		}, consumer.Concurrency(1))
+		}, consumer.Concurrency(1), toDeadJobs)
 		defer stop()
 		time.Sleep(time.Minute)
 		require.Greater(t, l.len(), 235)
@@ -164,7 +164,7 @@ func TestADecoderThatWaitsForOneJobStopsNoOther(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 			return l.handle(ctx, r.Raw)
 		})
-		require.ErrorIs(t, mux.Run(within(t, 10*time.Second), consumer.Concurrency(4)), context.DeadlineExceeded)
+		require.ErrorIs(t, mux.Run(within(t, 10*time.Second), consumer.Concurrency(4), toDeadJobs), context.DeadlineExceeded)
 		l.once(t, 99)
 	})
 }

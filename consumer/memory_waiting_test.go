@@ -67,7 +67,7 @@ func TestAFailedJobOfAShareGroupDoesNotKeepItsBatch(t *testing.T) {
 					return consumer.RetryAfter(errWrite, time.Hour)
 				}
 				return nil
-			})
+			}, toDeadJobs)
 			time.Sleep(20 * time.Second)
 			grown := liveHeap() - before
 			require.ErrorIs(t, stop(), context.Canceled)

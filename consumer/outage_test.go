@@ -71,7 +71,7 @@ func TestAnOutageOfTwoMinutesMakesNoDeadLetter(t *testing.T) {
 				defer cl.Close()
 				opts, dead := []consumer.Option{consumer.Group("g"), consumer.From(consumer.Earliest), quiet}, consumer.DeadLetter("dead")
 				if way == "queue" {
-					opts, dead = []consumer.Option{consumer.ShareGroup("q")}, nil
+					opts = []consumer.Option{consumer.ShareGroup("q")}
 				}
 				c, err := consumer.New(cl, append(opts, consumer.Topics("orders"))...)
 				require.NoError(t, err)

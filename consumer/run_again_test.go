@@ -26,7 +26,7 @@ import (
 // waysToRead give each record to a function, until ctx ends or something fails.
 var waysToRead = map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
 	"Run": func(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
-		return c.Run(ctx, f, consumer.Buffer(50))
+		return c.Run(ctx, f, consumer.Buffer(50), tenAMinute)
 	},
 	"Serve": func(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
 		return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error { return loop(ctx, claim.Records(ctx), f) })
@@ -200,7 +200,7 @@ func TestAQueueLeavesItsGroupAlthoughABrokerIsFrozen(t *testing.T) {
 	withFleet(t, 6, func(t *testing.T, fl *fleet) {
 		c, err := consumer.New(fl.cl, consumer.ShareGroup("g"), consumer.Topics("orders"))
 		require.NoError(t, err)
-		stop := running(t, c, func(context.Context, consumer.Record) error { return nil })
+		stop := running(t, c, func(context.Context, consumer.Record) error { return nil }, toDeadJobs)
 		time.Sleep(20 * time.Second)
 		fl.k.Inject(fault.On(wire.KeyShareFetch, wire.KeyShareAcknowledge).Broker(fl.k.Leader("orders", 0)).Hang())
 		time.Sleep(time.Second)

@@ -202,13 +202,13 @@ func TestAGracefulStopInAShareGroup(t *testing.T) {
 	for call, again := range map[time.Duration]bool{19900 * time.Millisecond: false, time.Hour: true} {
 		share(t, 1, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
 			took, err := stopDuring(t, func(ctx context.Context, handle consumer.Handler) error {
-				return sharer(t, cl).Run(ctx, handle, consumer.GracePeriod(20*time.Second))
+				return sharer(t, cl).Run(ctx, handle, consumer.GracePeriod(20*time.Second), toDeadJobs)
 			}, callOf(call))
 			require.NoError(t, err)
 			require.InDelta(t, 20, took.Seconds(), 1)
 
 			var next tally
-			require.NoError(t, sharer(t, cl).Run(within(t, time.Minute), next.handle, consumer.GracePeriod(0)))
+			require.NoError(t, sharer(t, cl).Run(within(t, time.Minute), next.handle, consumer.GracePeriod(0), toDeadJobs))
 			require.Equal(t, again, next.len() > 0)
 		})
 	}

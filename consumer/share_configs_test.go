@@ -24,7 +24,7 @@ func drained(t *testing.T, c *consumer.Consumer) (values []string) {
 	_ = c.Run(within(t, 20*time.Second), func(_ context.Context, r consumer.Record) error {
 		values = append(values, string(r.Value))
 		return nil
-	}, consumer.Concurrency(1))
+	}, consumer.Concurrency(1), tenAMinute)
 	require.NoError(t, c.Close())
 	return values
 }
@@ -55,13 +55,13 @@ func TestANewShareGroupSkipsAbortedJobsAndReadsALaterTopic(t *testing.T) {
 		cl, log := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
 		var l tally
-		running(t, sharer(t, cl), l.handle)
+		running(t, sharer(t, cl), l.handle, tenAMinute)
 		time.Sleep(20 * time.Second)
 		require.Zero(t, l.len())
 
 		next, err := consumer.New(cl, consumer.ShareGroup("billing"), consumer.Topics("orders", "refunds"))
 		require.NoError(t, err)
-		running(t, next, l.handle)
+		running(t, next, l.handle, tenAMinute)
 		time.Sleep(20 * time.Second)
 		l.once(t, 300)
 		require.Empty(t, log.String())
@@ -131,7 +131,7 @@ func TestTheConfigsOfANewShareGroupOutlastFailures(t *testing.T) {
 			write(t, fl.cl, "orders", 0, 5)
 			fl.k.Inject(failing)
 			var l tally
-			running(t, sharer(t, fl.cl), l.handle)
+			running(t, sharer(t, fl.cl), l.handle, tenAMinute)
 			time.Sleep(2 * time.Minute)
 			l.once(t, 5)
 			require.Equal(t, "read_committed earliest", fl.groupConfigs())
@@ -147,7 +147,7 @@ func TestAShareMemberWithoutTheRightWarnsWhenItMatters(t *testing.T) {
 			cl, log := logging(t, fl.k, slog.LevelWarn)
 			defer cl.Close()
 			var l tally
-			running(t, sharer(t, cl), l.handle)
+			running(t, sharer(t, cl), l.handle, tenAMinute)
 			time.Sleep(10 * time.Minute)
 			l.once(t, 5)
 			require.Empty(t, log.String())
@@ -171,7 +171,7 @@ func TestAShareMemberReportsAnOpenTransaction(t *testing.T) {
 		cl, log := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
 		var l tally
-		running(t, sharer(t, cl), l.handle)
+		running(t, sharer(t, cl), l.handle, tenAMinute)
 		time.Sleep(time.Minute)
 		tx := fl.begin("shop", row("a", "open"))
 		write(t, fl.cl, "orders", 0, 5)

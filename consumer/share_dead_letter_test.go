@@ -3,8 +3,11 @@ package consumer_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,27 +27,106 @@ import (
 var (
 	deadJobs   = fakebroker.Topic("dead", 1)
 	toDeadJobs = consumer.DeadLetter("dead")
+	// tenAMinute lets Run start without a dead-letter topic.
+	tenAMinute = consumer.DeadLettersPerMinute(10)
 )
 
+// losingDeadLetterTopic starts a member with the group's dead-letter topic, and waits until it knows that this is gone.
+func losingDeadLetterTopic(t *testing.T, cl *client.Client, start func()) {
+	giveDeadLetterTopic(t, cl)
+	start()
+	time.Sleep(10 * time.Second)
+	configure(t, cl, "errors.deadletterqueue.topic.name", "")
+	time.Sleep(5 * time.Minute)
+}
+
 func TestAQueueDropsNoJobOfATenantThatIsDown(t *testing.T) {
-	for name, opts := range map[string][]consumer.RunOption{"by default": nil, "with DeadLetter": {toDeadJobs}} {
+	for name, hasTopic := range map[string]bool{"the group's topic is gone": false, "with DeadLetter": true} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				var l tally
-				down := time.Now().Add(10 * time.Second)
-				running(t, sharer(t, fl.cl), l.failing(func(r consumer.Record) bool {
+				var down atomic.Bool
+				handle := l.failing(func(r consumer.Record) bool {
 					n, _ := strconv.Atoi(string(r.Value))
-					return n%20 == 7 && time.Since(down) >= 0 && time.Since(down) < 20*time.Second
-				}), opts...)
+					return n%20 == 7 && down.Load()
+				})
+				if hasTopic {
+					running(t, sharer(t, fl.cl), handle, toDeadJobs)
+				} else {
+					losingDeadLetterTopic(t, fl.cl, func() { running(t, sharer(t, fl.cl), handle) })
+				}
+				time.AfterFunc(10*time.Second, func() { down.Store(true) })
+				time.AfterFunc(30*time.Second, func() { down.Store(false) })
 				sendSteadily(t, fl.cl, "orders", 50, 40)
 				time.Sleep(20 * time.Second)
 				dead := len(fl.all("dead"))
 				l.once(t, 2000-dead)
 				require.EqualValues(t, dead, fl.cl.Metrics().DeadLetters)
-				require.Equal(t, opts != nil, dead > 0)
+				require.Equal(t, hasTopic, dead > 0)
 			}, deadJobs)
 		})
 	}
+}
+
+func TestAnOutageDropsNoJobOnceTheGroupsDeadLetterTopicIsGone(t *testing.T) {
+	wiretest.LongTest(t)
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		var l tally
+		var up atomic.Bool
+		losingDeadLetterTopic(t, fl.cl, func() {
+			running(t, sharer(t, fl.cl), l.failing(func(consumer.Record) bool { return !up.Load() }))
+		})
+		write(t, fl.cl, "orders", 0, 300)
+		time.Sleep(5 * time.Minute)
+		up.Store(true)
+		time.Sleep(time.Minute)
+		l.once(t, 300)
+		require.Zero(t, fl.cl.Metrics().DeadLetters)
+	})
+}
+
+func TestAWrongGoTypeDropsNoJobOnceTheGroupsDeadLetterTopicIsGone(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		own, log := logging(t, fl.k, slog.LevelWarn)
+		defer own.Close()
+		c := sharer(t, own)
+		typed := consumer.NewTyped(c, consumer.String, consumer.JSON[[]string])
+		var run sync.WaitGroup
+		losingDeadLetterTopic(t, fl.cl, func() {
+			run.Go(func() {
+				_ = typed.Run(t.Context(), func(context.Context, consumer.TypedRecord[string, []string]) error { return nil })
+			})
+		})
+		write(t, fl.cl, "orders", 0, 100)
+		time.Sleep(30 * time.Second)
+		require.NotEmpty(t, log.Lines("keep failing", "cannot unmarshal", "return Permanent", "dead-letter topic"))
+		require.Contains(t, problemsOf(c), "cannot unmarshal")
+		require.NoError(t, c.Close())
+		run.Wait()
+		require.Len(t, drained(t, sharer(t, fl.cl)), 100)
+	})
+}
+
+func TestABadJobStaysAndIsReportedOnceTheGroupsDeadLetterTopicIsGone(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		own, log := logging(t, fl.k, slog.LevelWarn)
+		defer own.Close()
+		var l tally
+		losingDeadLetterTopic(t, fl.cl, func() {
+			running(t, sharer(t, own), l.failing(func(r consumer.Record) bool { return r.Offset == 0 }))
+		})
+		write(t, fl.cl, "orders", 0, 1)
+		time.Sleep(30 * time.Second)
+		require.NotEmpty(t, log.Lines("keep failing", errWrite.Error(), "return Permanent", "dead-letter topic"))
+		require.NotEmpty(t, own.Metrics().Waits)
+
+		write(t, fl.cl, "orders", 1, 100)
+		time.Sleep(5 * time.Minute)
+		l.once(t, 100)
+		require.Zero(t, own.Metrics().DeadLetters, "the success of other jobs drops none")
+		require.Contains(t, fmt.Sprint(own.Metrics().Waits), "offset 0 ")
+		require.Contains(t, fmt.Sprint(own.Metrics().Waits), "there is no dead-letter topic")
+	})
 }
 
 func TestTheDeadLettersOfAShareGroup(t *testing.T) {
@@ -174,12 +256,30 @@ func TestAStopWritesJobsInTheirLastDeliveryToTheDeadLetterTopic(t *testing.T) {
 				require.EqualValues(t, c.dead, fl.cl.Metrics().DeadLetters)
 				require.Len(t, fl.all("dead"), c.dead)
 				for _, r := range fl.all("dead") {
-					require.Contains(t, string(r.Headers.Get(consumer.HeaderDeadMessage)), "the member has stopped")
+					require.Contains(t, string(r.Headers.Get(consumer.HeaderDeadMessage)), "last delivery")
 				}
 				require.Len(t, drained(t, sharer(t, fl.cl)), c.copies)
 			}, deadJobs)
 		})
 	}
+}
+
+func TestAStopWritesTheDeadLetterThatRunHasNotFinished(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		useUpDeliveries(t, fl, 1)
+		down := fl.k.Inject(fault.Produce().Topic("dead").Error(errcode.NotEnoughReplicas))
+		time.AfterFunc(21*time.Second, down.Remove)
+		c := sharer(t, fl.cl)
+		_ = c.Run(within(t, 20*time.Second), failAll, toDeadJobs)
+		require.NoError(t, c.Close())
+
+		var messages string
+		for _, r := range fl.all("dead") {
+			messages += string(r.Headers.Get(consumer.HeaderDeadMessage))
+		}
+		require.Contains(t, messages, "the member has stopped")
+		require.Len(t, fl.all("orders"), 1)
+	}, deadJobs)
 }
 
 func TestAShareGroupKeepsAJobWhoseDeadLetterIsRefused(t *testing.T) {
@@ -197,65 +297,206 @@ func TestAShareGroupKeepsAJobWhoseDeadLetterIsRefused(t *testing.T) {
 	}, deadJobs)
 }
 
-func TestAShareGroupOutlastsADeadLetterTopicThatTakesNoWrites(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 20)
-		down := fl.k.Inject(fault.Produce().Topic("dead").Error(errcode.NotEnoughReplicas))
-		var l tally
-		stop := running(t, sharer(t, fl.cl), func(ctx context.Context, r consumer.Record) error {
-			if r.Offset == 3 {
-				return errWrite
+// crashes restarts a worker until the queue is finished, and returns the jobs that are neither done nor dead letters.
+// Each job for which kills returns true crashes its worker.
+func crashes(t *testing.T, fl *fleet, jobs int, kills func(consumer.Record) bool) (lost []int) {
+	var kept sync.Map
+	for restarts, err := 0, consumer.ErrClosed; errors.Is(err, consumer.ErrClosed); restarts++ {
+		require.Less(t, restarts, 200)
+		cl, log := logging(t, fl.k, slog.LevelWarn)
+		c := sharer(t, cl)
+		err = c.Run(within(t, 2*time.Minute), func(ctx context.Context, r consumer.Record) error {
+			if kills(r) {
+				c.Abandon()
 			}
-			return l.handle(ctx, r)
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(100 * time.Millisecond):
+				kept.Store(string(r.Value), true)
+				return nil
+			}
 		}, toDeadJobs)
-		time.Sleep(10 * time.Minute)
-		down.Remove()
-		time.Sleep(time.Minute)
+		require.NoError(t, cl.Close(), log.String())
+	}
 
-		require.ErrorIs(t, stop(), context.Canceled)
-		l.once(t, 19)
-		require.Len(t, fl.all("dead"), 1)
-	}, deadJobs)
+	for _, r := range fl.all("dead") {
+		kept.Store(string(r.Value), true)
+		require.Contains(t, string(r.Headers.Get(consumer.HeaderDeadMessage)), "last delivery")
+	}
+	for job := range jobs {
+		if _, ok := kept.Load(strconv.Itoa(job)); !ok {
+			lost = append(lost, job)
+		}
+	}
+	return lost
 }
 
-func TestAJobThatKeepsFailingIsNamedWithinHalfAMinute(t *testing.T) {
+func TestJobsThatCrashTheirWorkersLoseNoJob(t *testing.T) {
 	for name, c := range map[string]struct {
-		call time.Duration
-		opts []consumer.RunOption
+		partitions, jobs int
+		kills            func(consumer.Record) bool
 	}{
-		"quick calls":    {},
-		"slow calls":     {call: 10 * time.Second},
-		"a long backoff": {opts: []consumer.RunOption{consumer.RetryBackoff(10 * time.Second)}},
+		"one job":                    {1, 400, func(r consumer.Record) bool { return string(r.Value) == "77" }},
+		"one job, three partitions":  {3, 400, func(r consumer.Record) bool { return string(r.Value) == "77" }},
+		"each job":                   {1, 60, func(consumer.Record) bool { return true }},
+		"each job, three partitions": {3, 60, func(consumer.Record) bool { return true }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			share(t, 50, func(t *testing.T, k *fakebroker.Cluster, _ *client.Client) {
-				own, log := logging(t, k, slog.LevelWarn)
-				defer own.Close()
-				running(t, sharer(t, own), func(_ context.Context, r consumer.Record) error {
-					if r.Offset != 7 {
-						return nil
-					}
-					time.Sleep(c.call)
-					return errWrite
-				}, c.opts...)
-				time.Sleep(30 * time.Second)
-				require.Len(t, log.Lines("keep failing", "topic=orders", "offset 7 ", errWrite.Error(), "Permanent", "DeadLetter"), 1)
-				require.Empty(t, log.Lines("DescribeConfigs"))
-			})
+			withFleet(t, c.partitions, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, c.jobs)
+				fl.k.Inject(fault.Produce().Topic("dead").Delay(20 * time.Millisecond))
+				require.Empty(t, crashes(t, fl, c.jobs, c.kills))
+			}, deadJobs)
 		})
 	}
 }
 
-func TestAMemberThatCannotSeeTheGroupsDeadLetterTopicNamesTheACL(t *testing.T) {
+// useUpDeliveries leaves each of the first n jobs only its last delivery.
+func useUpDeliveries(t *testing.T, fl *fleet, n int) {
+	configure(t, fl.cl, "share.delivery.count.limit", "2")
+	write(t, fl.cl, "orders", 0, n)
+	c := sharer(t, fl.cl)
+	for taken := 0; taken < n; {
+		list, err := c.PollDeliveries(within(t, time.Minute), n)
+		require.NoError(t, err)
+		taken += len(list)
+	}
+	require.NoError(t, c.Close())
+}
+
+func TestAJobInItsLastDeliveryPassesEachLimitWithoutACall(t *testing.T) {
+	for _, limit := range []consumer.RunOption{nil, consumer.DeadLettersPerMinute(1)} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			useUpDeliveries(t, fl, 30)
+			var l tally
+			running(t, sharer(t, fl.cl), l.handle, toDeadJobs, limit)
+			time.Sleep(20 * time.Second)
+			require.Zero(t, l.len())
+			require.Len(t, fl.all("dead"), 30)
+			require.EqualValues(t, 30, fl.cl.Metrics().DeadLetters)
+		}, deadJobs)
+	}
+}
+
+func TestAJobInItsLastDeliveryIsCalledIfOnlyTheBrokersWriteDeadLetters(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		giveDeadLetterTopic(t, fl.cl)
-		write(t, fl.cl, "orders", 0, 1)
-		fl.k.Inject(fault.On(wire.KeyDescribeConfigs).Error(errcode.GroupAuthorizationFailed))
-		own, log := logging(t, fl.k, slog.LevelWarn)
-		defer own.Close()
-		running(t, sharer(t, own), failAll)
-		time.Sleep(30 * time.Second)
-		require.Len(t, log.Lines("keep failing", "offset 0 ", "DescribeConfigs on the group"), 1)
-		require.Zero(t, own.Metrics().DeadLetters)
+		useUpDeliveries(t, fl, 30)
+		var l tally
+		running(t, sharer(t, fl.cl), l.handle)
+		time.Sleep(20 * time.Second)
+		l.once(t, 30)
 	})
+}
+
+func TestAJobInItsLastDeliveryHoldsUpNoOtherWhileItsLetterWaits(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		useUpDeliveries(t, fl, 1)
+		write(t, fl.cl, "orders", 1, 100)
+		down := fl.k.Inject(fault.Produce().Topic("dead").Error(errcode.NotEnoughReplicas))
+		var l tally
+		running(t, sharer(t, fl.cl), l.handle, toDeadJobs)
+		time.Sleep(15 * time.Second)
+		l.once(t, 100)
+
+		time.Sleep(10 * time.Minute)
+		down.Remove()
+		time.Sleep(time.Minute)
+		l.once(t, 100)
+		require.Len(t, fl.all("dead"), 1)
+	}, deadJobs)
+}
+
+func TestAFailingJobHasAllItsAttemptsAndItsErrorUnderEachLimit(t *testing.T) {
+	for _, limit := range []consumer.RunOption{nil, consumer.DeadLettersPerMinute(0), consumer.DeadLettersPerMinute(1)} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 1)
+			var calls atomic.Int64
+			running(t, sharer(t, fl.cl), func(context.Context, consumer.Record) error {
+				calls.Add(1)
+				return errWrite
+			}, toDeadJobs, limit)
+			time.Sleep(time.Minute)
+			require.EqualValues(t, 5, calls.Load())
+			dead := fl.all("dead")
+			require.Len(t, dead, 1)
+			require.Equal(t, errWrite.Error(), string(dead[0].Headers.Get(consumer.HeaderDeadMessage)))
+		}, deadJobs)
+	}
+}
+
+func TestRunInAShareGroupNeedsADeadLetterTopic(t *testing.T) {
+	hideConfigs := func(fl *fleet) {
+		fl.k.Inject(fault.On(wire.KeyDescribeConfigs).Error(errcode.GroupAuthorizationFailed))
+	}
+	for name, c := range map[string]struct {
+		ofGroup bool
+		prepare func(*fleet)
+		option  consumer.RunOption
+		refusal string
+	}{
+		"none":                       {refusal: "pass consumer.DeadLetter"},
+		"none, with GracePeriod":     {option: consumer.GracePeriod(time.Second), refusal: "pass consumer.DeadLetter"},
+		"DeadLetter":                 {option: toDeadJobs},
+		"DeadLetter, hidden configs": {option: toDeadJobs, prepare: hideConfigs},
+		"a limit":                    {option: consumer.DeadLettersPerMinute(10)},
+		"no limit":                   {option: consumer.DeadLettersPerMinute(0)},
+		"the group's":                {ofGroup: true},
+		"the group's, but hidden":    {ofGroup: true, prepare: hideConfigs, refusal: "DescribeConfigs"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 3)
+				if c.ofGroup {
+					giveDeadLetterTopic(t, fl.cl)
+				}
+				if c.prepare != nil {
+					c.prepare(fl)
+				}
+				var l tally
+				member := sharer(t, fl.cl)
+				err := member.Run(within(t, time.Minute), l.handle, c.option)
+				if c.refusal != "" {
+					require.ErrorContains(t, err, c.refusal)
+					require.Zero(t, fl.k.Requests(wire.KeyShareGroupHeartbeat), "it has not joined")
+					err = member.Run(within(t, time.Minute), l.handle, toDeadJobs)
+				}
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				l.once(t, 3)
+			}, deadJobs)
+		})
+	}
+}
+
+func TestAnOutageOfTheBrokersIsNoMissingDeadLetterTopic(t *testing.T) {
+	for name, trouble := range map[string]fault.Rule{
+		"no response":    fault.On(wire.KeyDescribeConfigs).Hang(),
+		"lost responses": fault.On(wire.KeyDescribeConfigs).LoseResponse(),
+		"no coordinator": fault.On(wire.KeyFindCoordinator).Error(errcode.CoordinatorNotAvailable),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				giveDeadLetterTopic(t, fl.cl)
+				write(t, fl.cl, "orders", 0, 3)
+				injected := fl.k.Inject(trouble)
+				cl, _ := logging(t, fl.k, slog.LevelWarn)
+				defer cl.Close()
+				var l tally
+				c, closed := sharer(t, cl), sharer(t, cl)
+				require.Equal(t, context.DeadlineExceeded, c.Run(within(t, 10*time.Second), l.handle))
+				time.AfterFunc(10*time.Second, func() { closed.Close() })
+				require.Equal(t, consumer.ErrClosed, closed.Run(t.Context(), l.handle))
+
+				stop := running(t, c, l.handle)
+				time.Sleep(5 * time.Minute)
+				require.False(t, c.Health().OK)
+				require.NotEmpty(t, cl.Metrics().Waits)
+				injected.Remove()
+				time.Sleep(5 * time.Minute)
+				l.once(t, 3)
+				require.ErrorIs(t, stop(), context.Canceled)
+			})
+		})
+	}
 }

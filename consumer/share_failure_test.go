@@ -66,7 +66,7 @@ func TestAJobThatWaitsHoldsNoWorker(t *testing.T) {
 			}
 			l.add(r)
 			return nil
-		})
+		}, toDeadJobs)
 		time.Sleep(20 * time.Second)
 		require.Equal(t, 950, l.len())
 		time.Sleep(time.Minute)
@@ -101,7 +101,7 @@ func TestPauseAllHoldsAShareGroup(t *testing.T) {
 		running(t, c, func(_ context.Context, r consumer.Record) error {
 			l.add(r)
 			return nil
-		})
+		}, toDeadJobs)
 		time.Sleep(time.Minute)
 		require.Zero(t, l.len())
 		c.ResumeAll()
@@ -140,7 +140,7 @@ func TestResumeAllStartsTheJobsThatABusyMemberHasAcquired(t *testing.T) {
 			}
 			l.add(r)
 			return nil
-		})
+		}, toDeadJobs)
 		time.Sleep(4 * time.Second)
 		c.PauseAll()
 		time.Sleep(15 * time.Second)
@@ -158,7 +158,7 @@ func TestAHandlerThatOutlivesItsLockStaysAWait(t *testing.T) {
 		running(t, c, func(context.Context, consumer.Record) error {
 			<-cured
 			return nil
-		}, consumer.Concurrency(1))
+		}, consumer.Concurrency(1), toDeadJobs)
 		time.Sleep(3 * time.Minute)
 		require.Contains(t, fmt.Sprint(c.Health().Problems), "has not returned")
 		require.NotEmpty(t, cl.Metrics().Waits)
@@ -182,7 +182,7 @@ func TestALongRetryAfterIsHonouredAndReported(t *testing.T) {
 			}
 			l.add(r)
 			return nil
-		})
+		}, toDeadJobs)
 		time.Sleep(time.Minute)
 		require.Contains(t, fmt.Sprint(cl.Metrics().Waits), "share.partition.max.record.locks")
 		time.Sleep(40 * time.Minute)

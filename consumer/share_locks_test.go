@@ -39,7 +39,7 @@ func empty(t *testing.T, k *fakebroker.Cluster, c *consumer.Consumer, handle fun
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- c.Run(ctx, handle, opts...) }() // ends with Close
+	go func() { ended <- c.Run(ctx, handle, append(opts, toDeadJobs)...) }() // ends with Close
 	require.NoError(t, k.AwaitAccepted(ctx, "billing", "orders"))
 	require.NoError(t, c.Close())
 	require.ErrorIs(t, <-ended, consumer.ErrClosed)
@@ -209,7 +209,7 @@ func TestShareGroupsThatGiveNothingSayWhy(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			err = sharer(t, cl).Run(ctx, func(context.Context, consumer.Record) error { return nil })
+			err = sharer(t, cl).Run(ctx, func(context.Context, consumer.Record) error { return nil }, toDeadJobs)
 			require.NoError(t, cl.Close())
 			require.Regexp(t, want, log.String()+err.Error())
 		})

@@ -36,7 +36,7 @@ func TestWhereANewShareGroupStarts(t *testing.T) {
 				cl, log := logging(t, fl.k, slog.LevelWarn)
 				defer cl.Close()
 				var l tally
-				running(t, sharer(t, cl, c.from...), l.handle)
+				running(t, sharer(t, cl, c.from...), l.handle, tenAMinute)
 				time.Sleep(time.Minute)
 				write(t, fl.cl, "orders", 700, 5)
 				time.Sleep(time.Second)
@@ -62,7 +62,7 @@ func TestNewShareMembersThatStartTogetherGetEachJobOnce(t *testing.T) {
 				cl, log := logging(t, fl.k, slog.LevelWarn)
 				defer cl.Close()
 				defer func() { require.Empty(t, log.String()) }()
-				running(t, sharer(t, cl), l.handle)
+				running(t, sharer(t, cl), l.handle, tenAMinute)
 				time.Sleep(apart)
 			}
 			time.Sleep(time.Minute)
@@ -79,7 +79,7 @@ func TestAShareGroupThatReturnsKeepsItsOffsetsAndReadsANewTopic(t *testing.T) {
 		for i, topics := range [][]string{{"orders"}, {"orders", "refunds"}} {
 			c := sharer(t, fl.cl)
 			require.NoError(t, c.Subscribe(topics...))
-			_ = c.Run(within(t, 20*time.Second), l.handle)
+			_ = c.Run(within(t, 20*time.Second), l.handle, tenAMinute)
 			require.NoError(t, c.Close())
 			l.once(t, 100*(i+1))
 		}
@@ -90,13 +90,13 @@ func TestAnOlderShareGroupSaysThatItSkipsANewTopic(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "refunds", 0, 100)
 		var l tally
-		running(t, sharer(t, fl.cl, consumer.From(consumer.Latest)), l.handle) // it leaves the config unset
+		running(t, sharer(t, fl.cl, consumer.From(consumer.Latest)), l.handle, tenAMinute) // it leaves the config unset
 		time.Sleep(10 * time.Second)
 		cl, log := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
 		c, err := consumer.New(cl, consumer.ShareGroup("billing"), consumer.Topics("orders", "refunds"))
 		require.NoError(t, err)
-		running(t, c, l.handle)
+		running(t, c, l.handle, tenAMinute)
 		time.Sleep(20 * time.Second)
 		require.Len(t, log.Lines("skips the records", "refunds", "share.auto.offset.reset=earliest"), 1)
 	}, fakebroker.Topic("refunds", 1))
@@ -107,7 +107,7 @@ func TestAShareGroupThatStartsBeforeItsTopicGetsAllJobs(t *testing.T) {
 		c, err := consumer.New(fl.cl, consumer.ShareGroup("billing"), consumer.Topics("jobs"))
 		require.NoError(t, err)
 		var l tally
-		running(t, c, l.handle)
+		running(t, c, l.handle, tenAMinute)
 		time.Sleep(time.Minute)
 		require.Contains(t, problemsOf(c), "jobs does not exist")
 		require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "jobs", Partitions: 2}))
@@ -137,7 +137,7 @@ func TestAShareGroupStartsAtTheBeginningWithoutTheFirstOffsets(t *testing.T) {
 		fl.deleteBefore("orders", 30)
 		fl.k.Inject(fault.On(wire.KeyListOffsets).Error(errcode.LeaderNotAvailable))
 		var l tally
-		running(t, sharer(t, fl.cl), l.handle)
+		running(t, sharer(t, fl.cl), l.handle, tenAMinute)
 		time.Sleep(20 * time.Second)
 		l.once(t, 70)
 	})
@@ -149,7 +149,7 @@ func TestAShareMemberClosesWhileItWaitsToStart(t *testing.T) {
 		require.NoError(t, err)
 		closed := make(chan error, 1)
 		time.AfterFunc(time.Second, func() { closed <- c.Close() })
-		require.ErrorIs(t, c.Run(within(t, 2*time.Second), failAll), consumer.ErrClosed)
+		require.ErrorIs(t, c.Run(within(t, 2*time.Second), failAll, tenAMinute), consumer.ErrClosed)
 		require.NoError(t, <-closed)
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
 }
@@ -159,7 +159,7 @@ func TestAShareGroupGetsAllJobsOfATopicThatIsCreatedLater(t *testing.T) {
 		c, err := consumer.New(fl.cl, consumer.ShareGroup("billing"), consumer.Topics("orders", "jobs"))
 		require.NoError(t, err)
 		var l tally
-		running(t, c, l.handle)
+		running(t, c, l.handle, tenAMinute)
 		time.Sleep(time.Minute)
 		require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "jobs", Partitions: 2}))
 		write(t, fl.cl, "jobs", 0, 10)

@@ -24,7 +24,7 @@ import (
 func share(t *testing.T, n int, f func(t *testing.T, k *fakebroker.Cluster, cl *client.Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fewInternalPartitions)
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), deadJobs, fewInternalPartitions)
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		defer cl.Close()
@@ -85,7 +85,7 @@ func TestRunEmptiesAQueue(t *testing.T) {
 		for range 2 {
 			c := sharer(t, cl)
 			members.Go(func() {
-				if err := c.Run(ctx, handle); !errors.Is(err, context.Canceled) {
+				if err := c.Run(ctx, handle, toDeadJobs); !errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}
 				if err := c.Close(); err != nil {
@@ -165,7 +165,7 @@ func TestWhatOneMemberCannotReadAnotherGets(t *testing.T) {
 		require.NoError(t, err)
 
 		small := sharer(t, cl, func(c *consumer.Config) { c.MaxDecompressed = 10_000 })
-		err = small.Run(t.Context(), func(context.Context, consumer.Record) error { return errors.New("later") })
+		err = small.Run(t.Context(), func(context.Context, consumer.Record) error { return errors.New("later") }, toDeadJobs)
 		require.ErrorContains(t, err, "offsets 1 to 1 cannot be read")
 		require.NoError(t, small.Close())
 
@@ -251,7 +251,7 @@ func TestAQueueFollowsItsTopics(t *testing.T) {
 		require.NoError(t, err)
 		defer own.Close()
 		c, adm := sharer(t, own), admin.New(cl)
-		go c.Run(ctx, func(context.Context, consumer.Record) error { return nil }) // ends with ctx
+		go c.Run(ctx, func(context.Context, consumer.Record) error { return nil }, toDeadJobs) // ends with ctx
 		require.NoError(t, c.Subscribe("refunds"))
 		for last := range 2 {
 			_, err := adm.CreateTopics(ctx, admin.NewTopic{Name: "refunds", Partitions: last + 1, Replicas: 1})

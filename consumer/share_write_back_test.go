@@ -24,20 +24,21 @@ func unavailable(context.Context, consumer.Record) error { return consumer.Unava
 
 // waysToStop read a queue without finishing a job. The caller then closes the client.
 var waysToStop = map[string]func(t *testing.T, c *consumer.Consumer){
-	"Run, Unavailable": func(t *testing.T, c *consumer.Consumer) { _ = c.Run(within(t, 10*time.Second), unavailable) },
-	"Run, Busy": func(t *testing.T, c *consumer.Consumer) {
-		_ = c.Run(within(t, 20*time.Second), func(context.Context, consumer.Record) error { return consumer.Busy(errWrite) })
+	"Run, Unavailable": func(t *testing.T, c *consumer.Consumer) {
+		_ = c.Run(within(t, 10*time.Second), unavailable, tenAMinute)
 	},
-	"Run, plain errors": func(t *testing.T, c *consumer.Consumer) { _ = c.Run(within(t, 10*time.Second), failAll) },
+	"Run, Busy": func(t *testing.T, c *consumer.Consumer) {
+		_ = c.Run(within(t, 20*time.Second), func(context.Context, consumer.Record) error { return consumer.Busy(errWrite) }, tenAMinute)
+	},
 	"Run, closed in a call": func(t *testing.T, c *consumer.Consumer) {
 		running(t, c, func(ctx context.Context, _ consumer.Record) error {
 			<-ctx.Done()
 			return ctx.Err()
-		}, consumer.GracePeriod(time.Second))
+		}, consumer.GracePeriod(time.Second), tenAMinute)
 		time.Sleep(10 * time.Second)
 	},
 	"Run, closed much later": func(t *testing.T, c *consumer.Consumer) {
-		_ = c.Run(within(t, 10*time.Second), unavailable)
+		_ = c.Run(within(t, 10*time.Second), unavailable, tenAMinute)
 		time.Sleep(2 * time.Minute)
 	},
 	"Records": func(t *testing.T, c *consumer.Consumer) {
@@ -79,7 +80,7 @@ func TestDeploysDropNoJob(t *testing.T) {
 					require.Zero(t, cl.Metrics().DeadLetters, log.String())
 				}
 				var l tally
-				running(t, sharer(t, fl.cl), l.handle)
+				running(t, sharer(t, fl.cl), l.handle, tenAMinute)
 				time.Sleep(time.Minute)
 				l.once(t, 30)
 				require.Greater(t, len(fl.all("orders")), 30, "some were written back")
@@ -124,12 +125,12 @@ func TestRollingDeploysInAnOutageDropNoJob(t *testing.T) {
 							return mark(errWrite)
 						}
 						return l.handle(ctx, r)
-					})
+					}, tenAMinute)
 					_ = c.Close()
 				})
 				time.Sleep(10 * time.Second)
 			}
-			running(t, sharer(t, fl.cl), l.handle)
+			running(t, sharer(t, fl.cl), l.handle, tenAMinute)
 			pods.Wait()
 			time.Sleep(time.Minute)
 			l.once(t, 30)
@@ -144,7 +145,7 @@ func stopTwice(t *testing.T, cl *client.Client, opts ...consumer.Option) {
 		_ = c.Run(within(t, 10*time.Second), func(ctx context.Context, r consumer.Record) error {
 			clear(r.Headers)
 			return unavailable(ctx, r)
-		})
+		}, tenAMinute)
 		require.NoError(t, c.Close())
 	}
 }

@@ -76,6 +76,6 @@ func TestABatchOverTheLimitOfAShareMemberIsTooLarge(t *testing.T) {
 		sendZeros(t, cl, "orders", producer.Zstd, 2<<20)
 		c := sharer(t, cl, decompressesUpTo(1<<20))
 		defer c.Close()
-		requireTooLarge(t, c.Run(within(t, time.Minute), nop))
+		requireTooLarge(t, c.Run(within(t, time.Minute), nop, toDeadJobs))
 	})
 }

@@ -41,9 +41,6 @@ func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K,
 // dead-letter topic. Without one, Run returns a [*RecordError]. If the decoder reports an outage (see [Unavailable]),
 // Run waits until it is over. If a record's schema does not fit K or V, its partition waits until you deploy a
 // corrected program. The other partitions continue.
-//
-// In a share group without a dead-letter topic, a record that cannot be decoded stays in the queue and is retried,
-// so that a wrong Go type does not empty the queue.
 func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.Run(ctx, nil, opts...)

@@ -151,7 +151,7 @@ func readOrder(opts ...consumer.Option) securedProgram {
 		err = c.Run(ctx, func(context.Context, consumer.Record) error {
 			stop()
 			return nil
-		})
+		}, consumer.DeadLettersPerMinute(10)) // a share group then needs no dead-letter topic, and no right for one
 		if errors.Is(err, context.Canceled) {
 			return nil
 		}

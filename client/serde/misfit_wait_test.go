@@ -81,7 +81,7 @@ var programs = map[string]func(program) error{
 	"Records":           program.loop,
 	"Records, no group": program.loop,
 	"Records, share":    program.loop,
-	"Run, share":        func(p program) error { return p.run() },
+	"Run, share":        func(p program) error { return p.run(consumer.DeadLetter("dead")) },
 	"Poll": func(p program) error {
 		for {
 			batch, err := p.in.Poll(p.ctx, 0)

@@ -89,7 +89,7 @@ func (r *replicated) share(topic, group string) *crew {
 				defer q.mu.Unlock()
 				q.done[string(r.Value)]++
 				return nil
-			}), context.Canceled)
+			}, consumer.DeadLettersPerMinute(10)), context.Canceled)
 			assert.NoError(r.t, c.Close())
 		})
 	}
@@ -139,7 +139,7 @@ func TestEveryCrashOfAQueue(t *testing.T) {
 		return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 			_, err := p.Send(ctx, r.Forward("out"))
 			return err
-		}, consumer.Concurrency(2))
+		}, consumer.Concurrency(2), consumer.DeadLettersPerMinute(10))
 	}, "in", "out", harness.ShareGroup("q"), harness.Points(6**pointsPerColumn))
 }
 

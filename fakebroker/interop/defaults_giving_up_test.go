@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -25,6 +26,9 @@ import (
 var errStoreDown = errors.New("the store is down")
 
 var quickRetries = []consumer.RunOption{consumer.RetryBackoff(time.Millisecond), consumer.RetryBackoffMax(time.Millisecond)}
+
+// tenAMinute lets Run start in a share group without a dead-letter topic.
+var tenAMinute = consumer.DeadLettersPerMinute(10)
 
 // jobStore is a handler's database. It knows records by their keys.
 type jobStore struct {
@@ -61,7 +65,7 @@ func (s *changing) drainQueue(topic string, members int, n int64) {
 	store.up.Store(true)
 	for range members {
 		c, _ := s.shareMember(topic)
-		s.run(c, store.insert)
+		s.run(c, store.insert, tenAMinute)
 		defer c.Close()
 	}
 	s.await("all jobs", func() bool { return store.n.Load() == n })
@@ -95,37 +99,6 @@ func TestDefaultsKeepAnOutageOutOfTheDeadLetterTopic(t *testing.T) {
 	require.LessOrEqual(t, len(s.recordsOf(dead)), 10*minutes)
 }
 
-func TestDefaultsDropNoJobInAnOutage(t *testing.T) {
-	s := newChanging(t)
-	jobs := s.topic("jobs", 1)
-	s.write(jobs, 0, 3000)
-	var store jobStore
-	c, cl := s.shareMember(jobs)
-	s.run(c, store.insert, quickRetries...)
-	defer c.Close()
-	s.await("further attempts", func() bool { return store.attempts.Load() >= 9 })
-	store.up.Store(true)
-	s.await("all jobs", func() bool { return store.n.Load() == 3000 })
-	require.Zero(t, cl.Metrics().DeadLetters)
-}
-
-func TestDefaultsDropNoJobOfAWrongGoType(t *testing.T) {
-	s := newChanging(t)
-	jobs := s.topic("jobs", 1)
-	s.write(jobs, 0, 3000)
-	c, cl := s.shareMember(jobs)
-	typed := consumer.NewTyped(c, consumer.JSON[[]string], consumer.String) // the keys are numbers
-	var run sync.WaitGroup
-	run.Go(func() {
-		_ = typed.Run(s.ctx, func(context.Context, consumer.TypedRecord[[]string, string]) error { return nil }, quickRetries...)
-	})
-	s.await("further attempts", func() bool { return cl.Metrics().RecordRetries > 25_000 })
-	require.NoError(t, c.Close())
-	run.Wait()
-	require.Zero(t, cl.Metrics().DeadLetters)
-	s.drainQueue(jobs, 1, 3000)
-}
-
 func TestDefaultsStartAShareGroupAtTheBeginning(t *testing.T) {
 	for _, members := range []int{1, 6} {
 		t.Run(strconv.Itoa(members), func(t *testing.T) {
@@ -138,7 +111,7 @@ func TestDefaultsStartAShareGroupAtTheBeginning(t *testing.T) {
 	}
 }
 
-func TestDefaultsWriteBackTheJobsThatAStopWouldDrop(t *testing.T) {
+func TestAStopWritesBackTheJobsThatItWouldDrop(t *testing.T) {
 	s := newChanging(t)
 	jobs := s.topic("jobs", 1)
 	_, err := s.admin.AlterConfigs(s.ctx,
@@ -151,7 +124,7 @@ func TestDefaultsWriteBackTheJobsThatAStopWouldDrop(t *testing.T) {
 		s.run(c, func(context.Context, consumer.Record) error {
 			calls.Add(1)
 			return consumer.Unavailable(errStoreDown)
-		})
+		}, tenAMinute)
 		s.await("some calls", func() bool { return calls.Load() >= 5 })
 		require.NoError(t, c.Close())
 		require.Zero(t, cl.Metrics().DeadLetters)
@@ -163,34 +136,6 @@ func TestDefaultsWriteBackTheJobsThatAStopWouldDrop(t *testing.T) {
 	for _, r := range copies {
 		require.Equal(t, string(r.Key), string(r.Headers.Get("__share.first.offset")))
 	}
-}
-
-// The tenant is down until each of its jobs has had twice its attempts, while all other jobs succeed.
-func TestDefaultsDropNoJobOfATenantThatIsDown(t *testing.T) {
-	s := newChanging(t)
-	jobs := s.topic("jobs", 1)
-	s.write(jobs, 0, 1000)
-	var tenant, others jobStore
-	others.up.Store(true)
-	var retried sync.Map
-	var waiting atomic.Int64
-	c, cl := s.shareMember(jobs)
-	s.run(c, func(ctx context.Context, r consumer.Record) error {
-		if r.Offset%20 != 7 {
-			return others.insert(ctx, r)
-		}
-		if consumer.Attempt(ctx) >= 10 {
-			if _, known := retried.LoadOrStore(r.Offset, true); !known {
-				waiting.Add(1)
-			}
-		}
-		return tenant.insert(ctx, r)
-	}, consumer.RetryBackoff(100*time.Millisecond), consumer.RetryBackoffMax(time.Second))
-	defer c.Close()
-	s.await("further attempts", func() bool { return waiting.Load()+cl.Metrics().DeadLetters >= 50 })
-	require.Zero(t, cl.Metrics().DeadLetters)
-	tenant.up.Store(true)
-	s.await("all jobs", func() bool { return tenant.n.Load() == 50 && others.n.Load() == 950 })
 }
 
 func TestAShareGroupWritesDeadLetters(t *testing.T) {
@@ -211,6 +156,70 @@ func TestAShareGroupWritesDeadLetters(t *testing.T) {
 	letters := s.recordsOf(dead)
 	require.Len(t, letters, 3)
 	require.Equal(t, s.name, string(letters[0].Headers.Get(consumer.HeaderDeadGroup)))
+}
+
+func TestAJobThatCrashesItsWorkersLosesNoJob(t *testing.T) {
+	s := newChanging(t)
+	jobs, dead := s.topic("jobs", 1), s.topic("dead", 1)
+	s.write(jobs, 0, 200)
+	var done sync.Map
+	for crashes := 0; crashes < 4; crashes++ {
+		c, cl := s.shareMember(jobs)
+		err := c.Run(s.ctx, func(ctx context.Context, r consumer.Record) error {
+			if r.Offset == 77 {
+				c.Abandon()
+			}
+			time.Sleep(100 * time.Millisecond)
+			if ctx.Err() == nil {
+				done.Store(string(r.Key), true)
+			}
+			return ctx.Err()
+		}, consumer.DeadLetter(dead))
+		require.ErrorIs(t, err, consumer.ErrClosed)
+		require.NoError(t, cl.Close())
+	}
+
+	c, _ := s.shareMember(jobs)
+	defer c.Close()
+	s.run(c, func(_ context.Context, r consumer.Record) error {
+		assert.NotEqualValues(t, 77, r.Offset, "it gets a call in its last delivery")
+		done.Store(string(r.Key), true)
+		return nil
+	}, consumer.DeadLetter(dead))
+	s.await("each job is done or a dead letter", func() bool {
+		for _, r := range s.recordsOf(dead) {
+			done.Store(string(r.Key), true)
+		}
+		n := 0
+		for range done.Range {
+			n++
+		}
+		return n == 200
+	})
+	t.Logf("%d dead letters", len(s.recordsOf(dead)))
+}
+
+func TestRunInAShareGroupNeedsADeadLetterTopic(t *testing.T) {
+	s := newChanging(t)
+	jobs := s.topic("jobs", 1)
+	s.write(jobs, 0, 10)
+	var store jobStore
+	store.up.Store(true)
+	c, _ := s.shareMember(jobs)
+	defer c.Close()
+	require.ErrorContains(t, c.Run(s.ctx, store.insert), "pass consumer.DeadLetter, or set the group's")
+
+	const key = "errors.deadletterqueue.topic.name"
+	_, err := s.admin.AlterConfigs(s.ctx, admin.ConfigChange{Resource: admin.GroupConfigs(s.name), Name: key, Value: "dlq." + jobs})
+	require.NoError(t, err)
+	s.await("the config", func() bool {
+		rows, err := s.admin.DescribeConfigs(s.ctx, admin.GroupConfigs(s.name))
+		require.NoError(t, err)
+		name, _ := rows[0].Get(key)
+		return name != ""
+	})
+	s.run(c, store.insert)
+	s.await("all jobs", func() bool { return store.n.Load() == 10 })
 }
 
 // transact writes jobs in one transaction, which it commits or aborts.
@@ -250,13 +259,13 @@ func TestDefaultsSkipAbortedJobsAndReadALaterTopic(t *testing.T) {
 		return nil
 	}
 	first, _ := s.shareMember(jobs)
-	s.run(first, handle)
+	s.run(first, handle, tenAMinute)
 	defer first.Close()
 	s.await("the committed job", func() bool { return committed.Load() == 1 })
 
 	next, err := consumer.New(s.cl, consumer.ShareGroup(s.name), consumer.Topics(jobs, later))
 	require.NoError(t, err)
-	s.run(next, handle)
+	s.run(next, handle, tenAMinute)
 	defer next.Close()
 	s.await("the jobs of the later topic", func() bool { return ofLater.Load() == 300 })
 	require.Zero(t, aborted.Load())
@@ -271,18 +280,18 @@ func TestAStopSavesTransactionalJobsInTheirLastDelivery(t *testing.T) {
 				admin.ConfigChange{Resource: admin.GroupConfigs(s.name), Name: "share.delivery.count.limit", Value: "2"})
 			require.NoError(t, err)
 			s.transact(jobs, 1, true)
-			var option consumer.RunOption
+			option := tenAMinute
 			if toDeadLetter {
 				option = consumer.DeadLetter(dead)
 			}
 			for range 2 {
 				var called atomic.Bool
-				c, _ := s.shareMember(jobs)
+				c, cl := s.shareMember(jobs)
 				s.run(c, func(context.Context, consumer.Record) error {
 					called.Store(true)
 					return consumer.Unavailable(errStoreDown)
 				}, option)
-				s.await("a call", called.Load)
+				s.await("a call or a dead letter", func() bool { return called.Load() || cl.Metrics().DeadLetters > 0 })
 				require.NoError(t, c.Close())
 			}
 

@@ -126,7 +126,8 @@ func TestShareConsumersOfTwoMakesInOneGroup(t *testing.T) {
 			c, err := consumer.New(cl, consumer.ShareGroup("everybody"), consumer.Topics("mixed"))
 			require.NoError(t, err)
 			members.Go(func() {
-				_ = c.Run(done, func(_ context.Context, r consumer.Record) error { accept("ottla", r.Value); return nil })
+				handle := func(_ context.Context, r consumer.Record) error { accept("ottla", r.Value); return nil }
+				_ = c.Run(done, handle, consumer.DeadLettersPerMinute(10))
 				if err := c.Close(); err != nil {
 					t.Error(err)
 				}

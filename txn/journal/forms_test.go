@@ -38,7 +38,6 @@ type bench struct {
 	wrapped    atomic.Int64 // calls of the middleware
 
 	hasEvents                bool // the form has a consumer with OnEvent
-	shares                   bool // that consumer is in a share group
 	failedEvents, deadEvents atomic.Int64
 }
 
@@ -54,7 +53,6 @@ func (b *bench) consumer(opts ...consumer.Option) *consumer.Consumer {
 	opts = append(opts, consumer.Topics("input"), consumer.MaxWait(5*time.Second), count, consumer.OnEvent(b.countEvent))
 	c, err := consumer.New(b.cl, opts...)
 	require.NoError(b.t, err)
-	b.shares = c.Config().ShareGroup != ""
 	return c
 }
 
@@ -88,9 +86,6 @@ func (b *bench) checkReports(want reports) {
 	}
 	assert.Equal(b.t, want, byTopic, "the counters by topic")
 
-	if b.shares && b.deadLetter == "" { // a rejected job has EventFailed too, and no dead letter
-		want = reports{retries: want.retries + want.deadLetters}
-	}
 	if b.hasEvents {
 		assert.Equal(b.t, want, reports{b.failedEvents.Load(), b.deadEvents.Load()}, "the events")
 	}
@@ -219,7 +214,7 @@ var forms = []struct {
 	}},
 }
 
-// withGoodJobs lets ten other jobs succeed between the attempts. That must not make a share group drop the job.
+// withGoodJobs lets ten other jobs succeed between the attempts. They must not change the fate of the job.
 func (b *bench) withGoodJobs(next consumer.Handler) consumer.Handler {
 	return func(ctx context.Context, r consumer.Record) error {
 		if r.Offset > 0 {
@@ -293,6 +288,11 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 		mu.Lock()
 		defer mu.Unlock()
 		require.Equal(t, middleware, b.wrapped.Load() == int64(len(calls)), "the middleware wraps each call")
+		if len(calls) == 0 {
+			require.ErrorContains(t, err, "needs a dead-letter topic")
+			cell = "does not start"
+			return
+		}
 		if done {
 			require.Equal(t, 1, slices.Max(attempts), "an outage counts no attempt")
 			require.NotErrorIs(t, err, errHandler)
@@ -308,12 +308,6 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			cell = "waits"
 			return
 		}
-		if b.shares && s.cl.Metrics().DeadLetters == 0 {
-			require.WithinDuration(t, time.Now(), calls[len(calls)-1], 15*time.Second, "the retries continue")
-			b.checkReports(reports{retries: int64(len(calls))})
-			cell = "never ends"
-			return
-		}
 		for i := range calls {
 			require.Equal(t, i+1, attempts[i])
 			if i > 0 && consumer.RetryDelay(failure) > 0 {
@@ -327,7 +321,7 @@ func try(t *testing.T, run func(*bench) error, deadLetter string, middleware boo
 			fate = "DLQ"
 		}
 		want := reports{retries: int64(len(calls) - 1)}
-		if fate == "DLQ" || b.shares {
+		if fate == "DLQ" {
 			want.deadLetters = 1
 		}
 		b.checkReports(want)

@@ -124,23 +124,21 @@ func TestWhichRecordsAreGivenUp(t *testing.T) {
 		successes int64
 		givenUp   int
 	}{
-		"an outage":                       {byDefault, plain, Record{}, 0, 10},
-		"some evidence":                   {byDefault, plain, Record{}, 59, 15},
-		"enough evidence":                 {byDefault, plain, Record{}, 200, all},
-		"Permanent":                       {byDefault, permanent, Record{Drops: true}, 0, all},
-		"rejected output":                 {byDefault, rejected, Record{}, 0, all},
-		"an outage that would drop":       {byDefault, plain, Record{Drops: true}, 9, 0},
-		"evidence drops nothing":          {byDefault, plain, Record{Drops: true}, 1000, 0},
-		"the last delivery":               {byDefault, plain, Record{AtRisk: true}, 0, all},
-		"a hard limit, the last delivery": {hard, plain, Record{AtRisk: true}, 0, 3},
-		"undecodable":                     {byDefault, undecodable, Record{}, 0, all},
-		"undecodable, would drop":         {byDefault, undecodable, Record{Drops: true}, 1000, 0},
-		"a hard limit":                    {hard, plain, Record{}, 1000, 3},
-		"a hard limit that drops":         {hard, plain, Record{Drops: true}, 0, 3},
-		"a hard limit, Permanent":         {hard, permanent, Record{}, 0, all},
-		"a hard limit, rejected output":   {hard, rejected, Record{}, 0, 3},
-		"no limit":                        {Limit{}, plain, Record{Drops: true}, 0, all},
-		"no limit, undecodable":           {Limit{}, undecodable, Record{Drops: true}, 0, all},
+		"an outage":                     {byDefault, plain, Record{}, 0, 10},
+		"some evidence":                 {byDefault, plain, Record{}, 59, 15},
+		"enough evidence":               {byDefault, plain, Record{}, 200, all},
+		"Permanent":                     {byDefault, permanent, Record{Drops: true}, 0, all},
+		"rejected output":               {byDefault, rejected, Record{}, 0, all},
+		"an outage that would drop":     {byDefault, plain, Record{Drops: true}, 9, 0},
+		"evidence drops nothing":        {byDefault, plain, Record{Drops: true}, 1000, 0},
+		"undecodable":                   {byDefault, undecodable, Record{}, 0, all},
+		"undecodable, would drop":       {byDefault, undecodable, Record{Drops: true}, 1000, 0},
+		"a hard limit":                  {hard, plain, Record{}, 1000, 3},
+		"a hard limit that drops":       {hard, plain, Record{Drops: true}, 0, 3},
+		"a hard limit, Permanent":       {hard, permanent, Record{}, 0, all},
+		"a hard limit, rejected output": {hard, rejected, Record{}, 0, 3},
+		"no limit":                      {Limit{}, plain, Record{Drops: true}, 0, all},
+		"no limit, undecodable":         {Limit{}, undecodable, Record{Drops: true}, 0, all},
 	} {
 		var s State
 		var e Evidence

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -71,6 +72,30 @@ func (c *Consumer) refreshGroupConfigs(ctx context.Context) error {
 	}
 	c.group.Store(&g)
 	return err
+}
+
+// NeedDeadLetters fails unless the brokers have a dead-letter topic for the group. It waits while they do not respond.
+func (c *Consumer) NeedDeadLetters(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	var values map[string]configs.GroupValue
+	err := c.untilResponse(ctx, func(ctx context.Context) (err error) {
+		values, err = configs.OfGroup(ctx, c.cfg.Client, c.cfg.Group, deadLettersKey)
+		return err
+	})
+
+	const needs = "consumer: Run: share group %s needs a dead-letter topic, or one bad job stalls it: pass consumer.DeadLetter"
+	switch ended := cmp.Or(context.Cause(c.ctx), context.Cause(ctx)); {
+	case ended != nil:
+		return ended
+	case err != nil:
+		return fmt.Errorf(needs+"; reading the group's own %s, which needs DescribeConfigs on the group, has failed: %w",
+			c.cfg.Group, deadLettersKey, err)
+	case values[deadLettersKey].Text == "":
+		return fmt.Errorf(needs+", or set the group's %s", c.cfg.Group, deadLettersKey)
+	}
+	return nil
 }
 
 // followGroupConfigs looks the configs up now and then. The start has done so first.

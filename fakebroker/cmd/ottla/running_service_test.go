@@ -28,7 +28,9 @@ func TestConsumeTakesNoRecordsFromARunningService(t *testing.T) {
 			var running sync.WaitGroup
 			defer running.Wait()
 			defer stop()
-			running.Go(func() { _ = service.Run(ctx, func(context.Context, consumer.Record) error { return nil }) })
+			running.Go(func() {
+				_ = service.Run(ctx, func(context.Context, consumer.Record) error { return nil }, consumer.DeadLettersPerMinute(10))
+			})
 			time.Sleep(10 * time.Second)
 
 			command := "consume orders " + flag + " billing"

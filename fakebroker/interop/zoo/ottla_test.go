@@ -75,6 +75,10 @@ func (o ottla) sink(ctx context.Context) error {
 	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error { return o.store(ctx, r) })
 }
 
+func (o ottla) queue(ctx context.Context) error {
+	return o.c.Run(ctx, func(ctx context.Context, r consumer.Record) error { return o.store(ctx, r) }, consumer.DeadLetter("dead"))
+}
+
 // gracePeriod has the recipe "Graceful shutdown" of client/docs/production.md.
 func (o ottla) gracePeriod(ctx context.Context) error {
 	c, cl := o.c, o.cl

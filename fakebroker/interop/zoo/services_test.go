@@ -38,7 +38,7 @@ var correct = []service{
 	{name: "ottla_offsets_in_database", main: withClient(ottla.offsetsInDatabase), days: "service_killed"},
 	{name: "ottla_abandons_its_worker", main: inGroup(ottla.abandonsItsWorker), days: "good_day_and_deploy"},
 	{name: "ottla_ensures_its_topic", main: inGroup(ottla.ensuresItsTopic), days: "missing_topic new_partitions"},
-	{name: "ottla_queue", main: inShareGroup(ottla.sink), days: "service_killed"},
+	{name: "ottla_queue", main: inShareGroup(ottla.queue), days: "service_killed"},
 	{name: "ottla_slow", main: inGroup(ottla.slow), days: "blackout", report: isSlow},
 	{name: "ottla_delays", main: inGroup(ottla.delays), days: "good_day service_killed", report: isSlow},
 	{name: "ottla_long_batches", main: inGroup(ottla.longBatches), days: "good_day"},

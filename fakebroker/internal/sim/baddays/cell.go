@@ -86,13 +86,22 @@ func (c *Cell) service() *days.Service {
 		s.Cluster = append(s.Cluster, fakebroker.Topic(name, 3))
 	}
 	for _, name := range present(slices.Concat([]string{p.dead}, p.retries)) {
-		s.Cluster = append(s.Cluster, fakebroker.Topic(name, 1))
+		spec := fakebroker.TopicSpec{Name: name, Partitions: 1}
+		if name == deadOfGroup {
+			spec.Configs = map[string]string{"errors.deadletterqueue.group.enable": "true"}
+			s.Cluster = append(s.Cluster, fakebroker.GroupConfig(group, "errors.deadletterqueue.topic.name", name),
+				fakebroker.GroupConfig(group, "errors.deadletterqueue.copy.record.enable", "true"))
+		}
+		s.Cluster = append(s.Cluster, fakebroker.TopicWith(spec))
 	}
 	if p.classic {
 		s.Cluster = append(s.Cluster, fakebroker.Feature("group.version", 0))
 	}
 	return s
 }
+
+// deadOfGroup is a dead-letter topic that the brokers write, for the recipes that pass none to Run in a share group.
+const deadOfGroup = "dlq.jobs"
 
 func present(names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })

@@ -33,8 +33,6 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"healed", "set_aside+", "database_slow+",
 		"a key waits for a call of 30 s that began in the trouble, and then for the program's backoff of a minute"},
 	{"contained", "typed+", "poison_record+,bad_thousandth+", "without a DLQ, Run ends at a record that keeps failing"},
-	{"contained", "graceful_share,grace_period_share", "bad_thousandth+",
-		"without a DLQ, a failing job stays, and the broker delivers only 2,000 after it"},
 	{"probed.ready", "pipe+", "too_few_replicas+,full_disk+",
 		"a pipe that cannot end its transaction within MaxPollInterval leaves its group, and then cannot read"},
 	{"explained.log", "stream+", "too_few_replicas_and_deploy,full_disk_and_deploy",

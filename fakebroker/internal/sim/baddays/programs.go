@@ -95,11 +95,11 @@ var recipes = []program{
 		main: reading(runPool)},
 	{name: "run_share", member: inShareGroup, topics: twoTopics, dead: "jobs-dead", calls: true,
 		main: reading((*process).runJobs)},
-	{name: "graceful_share", member: inShareGroup, topics: twoTopics, calls: true,
+	{name: "graceful_share", member: inShareGroup, topics: twoTopics, dead: deadOfGroup, calls: true,
 		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 			return runGracefully(ctx, p.client, c, handle)
 		})},
-	{name: "grace_period_share", member: inShareGroup, topics: twoTopics, calls: true,
+	{name: "grace_period_share", member: inShareGroup, topics: twoTopics, dead: deadOfGroup, calls: true,
 		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 			return p.runWithGrace(ctx, p.client, c, handle)
 		})},

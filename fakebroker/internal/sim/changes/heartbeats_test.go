@@ -39,7 +39,7 @@ func TestHeartbeatsInAMinuteAtRest(t *testing.T) {
 				}
 				member, err := consumer.New(w.client(), append(c.opts, consumer.Topics("t"))...)
 				require.NoError(w, err)
-				go member.Run(w.ctx, func(context.Context, consumer.Record) error { return nil })
+				go member.Run(w.ctx, func(context.Context, consumer.Record) error { return nil }, consumer.DeadLettersPerMinute(10))
 				sent := func() (n int64) {
 					for _, key := range keys {
 						n += w.k.Requests(key)

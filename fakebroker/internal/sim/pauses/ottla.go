@@ -67,7 +67,7 @@ func (s *Service) handleAll(ctx context.Context, c *consumer.Consumer) error {
 	return c.Run(ctx, func(_ context.Context, r consumer.Record) error {
 		s.Handle(r.Key)
 		return nil
-	})
+	}, consumer.DeadLettersPerMinute(10))
 }
 
 func produce(s *Service) (submit func(key []byte), stop func()) {

@@ -94,6 +94,7 @@ type world struct {
 
 // run carries out a program in virtual time, and checks it.
 func run(t *testing.T, p program) (r result) {
+	p.Setup.DeadLetter = p.Setup.DeadLetter || p.Setup.shares() // Run needs it there
 	w := &world{setup: p.Setup, program: p, subscriptions: map[string]*subscription{}}
 	w.expired = map[client.TopicPartition]int64{}
 	w.result.reached = map[string]int{}

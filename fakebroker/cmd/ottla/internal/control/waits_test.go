@@ -26,7 +26,7 @@ func (l *lab) run(opts ...consumer.Option) (values <-chan string, stop func()) {
 		_ = c.Run(ctx, func(_ context.Context, r consumer.Record) error { // a missing value fails the test
 			handled <- string(r.Value)
 			return nil
-		})
+		}, consumer.DeadLettersPerMinute(10))
 	}()
 	stop = func() {
 		cancel()

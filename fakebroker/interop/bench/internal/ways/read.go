@@ -41,7 +41,7 @@ func ottlaRead(ctx context.Context, j work.Job, handle work.Handler) error {
 		return c.Run(ctx, func(_ context.Context, r consumer.Record) error {
 			handle(r.Partition, r.Offset, r.Key, r.Value)
 			return nil
-		})
+		}, consumer.DeadLettersPerMinute(10)) // no job fails, so it needs no dead-letter topic
 	case work.Serve:
 		return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
 			for r, err := range claim.Records(ctx) {

@@ -80,9 +80,12 @@ func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.Run
 		list, hasLimit = with(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0)), true
 	}
 
-	hasBadJobs := p.is("share") && needEvidence > 0
-	if hasBadJobs && !hasLimit {
-		list = with(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
+	if p.is("share") && !hasLimit {
+		add := step[consumer.RunOption]
+		if needEvidence > 0 { // with bad jobs, the last release needs it too
+			add = with
+		}
+		list = add(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
 		draw.Say("Its handler returns Unavailable in an outage.")
 		p.mu.Lock()
 		p.marksOutages = true
