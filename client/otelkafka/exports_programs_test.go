@@ -29,7 +29,7 @@ var programs = map[string]func(*program){
 	"Table":                    readTable,
 	"Deliveries":               func(p *program) { p.acceptAll(p.member(p.traced())) },
 	"share group, Deliveries":  func(p *program) { p.acceptAll(p.sharer()) },
-	"share group, Run":         func(p *program) { p.run(p.sharer(), failOnce(), consumer.DeadLettersPerMinute(10)) },
+	"share group, Run":         func(p *program) { p.run(p.sharer(), failOnce(), consumer.DeadLetter("dead")) },
 	"Run":                      func(p *program) { p.run(p.member(p.traced(otelkafka.Keys())), failOnce()) },
 	"Run with NewTraces":       func(p *program) { p.run(p.member(p.traced(otelkafka.NewTraces())), succeed) },
 	"Run traced twice":         func(p *program) { p.run(p.member(p.traced(), p.traced()), succeed) },
