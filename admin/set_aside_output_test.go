@@ -25,7 +25,7 @@ func (g *asideGroup) list() *aside.List {
 // transactional returns the group's list as Transform would have committed it.
 func (g *asideGroup) transactional() *aside.List {
 	list := g.list()
-	list.Transactional, list.Proven = true, 0
+	list.Transactional = true
 	return list
 }
 

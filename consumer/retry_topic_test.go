@@ -124,8 +124,8 @@ func TestARecordGoesThroughEachRetryTopicAndStaysItself(t *testing.T) {
 		}
 		from, then := "topic=orders partition=1 offset=0 group=g ", x.records[0].Timestamp.UnixMilli()
 		require.Equal(t, from+fmt.Sprintf("delivery.count=5 message=call 5 timestamp=%d ", then), headers(fl.all("dead")[0]))
-		require.Equal(t, from+fmt.Sprintf("delivery.count=4 message=call 4 timestamp=%d retry.at=%d retry.count=3 retry.since=%d ",
-			then, x.at[4].UnixMilli(), x.at[0].UnixMilli()), headers(fl.all("long")[0]))
+		require.Equal(t, from+fmt.Sprintf("delivery.count=4 message=call 4 timestamp=%d retry.at=%d retry.count=3 ",
+			then, x.at[4].UnixMilli()), headers(fl.all("long")[0]))
 	}, fakebroker.Topic("short", 1), fakebroker.Topic("long", 1), fakebroker.Topic("dead", 1))
 }
 

@@ -81,3 +81,23 @@ func TestADeadLetterTopicThatDoesNotExistEndsRun(t *testing.T) {
 		require.ErrorIs(t, fl.member().Run(within(t, 5*time.Minute), failAll, toDeadTopic), client.ErrUnknownTopic)
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
 }
+
+// The failed record gets another call, and must not overwrite a later one if that call succeeds.
+func TestALetterThatTimesOutKeepsTheOrderOfItsKey(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.writeKeys(3, func(int) string { return "key" })
+		fl.k.Inject(fault.Produce().Topic("dead").Error(errcode.NotEnoughReplicas))
+		var written []int64
+		healed := time.Now().Add(time.Minute)
+		stop := batching(t, fl.member(quiet), inBatches(func(_ context.Context, r consumer.Record) error {
+			if r.Offset == 0 && time.Now().Before(healed) {
+				return consumer.Permanent(errWrite)
+			}
+			written = append(written, r.Offset)
+			return nil
+		}), toDeadTopic)
+		time.Sleep(5 * time.Minute)
+		require.ErrorIs(t, stop(), context.Canceled)
+		require.Equal(t, []int64{1, 2, 0, 1, 2}, written)
+	}, withDeadTopic)
+}

@@ -1,9 +1,11 @@
 package consumer_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -263,4 +265,33 @@ func TestAStallInAStreakNamesItsRecord(t *testing.T) {
 		require.True(t, ok, err)
 		require.EqualValues(t, turn, stall.Stall.Offset)
 	})
+}
+
+// In real time, the race detector makes each handler too slow for a streak. The other tests have only one thread.
+func TestStreaksOnEightThreads(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
+	const records = 24_000
+	withFleet(t, 8, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, records)
+		var l tally
+		var inStreaks atomic.Int64
+		handle := func(ctx context.Context, r consumer.Record) error {
+			n := valueNumber(r)
+			if n%500 == 7 && bytes.Contains(debug.Stack(), []byte("runStreak")) {
+				inStreaks.Add(1)
+			}
+			switch {
+			case n%3000 == 11:
+				time.Sleep(time.Second)
+			case n%1000 == 13, n%1000 == 513 && consumer.Attempt(ctx) == 1:
+				return errWrite
+			}
+			return l.handle(ctx, r)
+		}
+		running(t, fl.member(quiet), handle, toDeadTopic, consumer.Attempts(2))
+		require.NoError(t, fl.k.AwaitCommitted(within(t, time.Minute), "g", "orders"))
+		l.once(t, records-records/1000)
+		require.Len(t, fl.all("dead"), records/1000)
+		require.Positive(t, inStreaks.Load())
+	}, withDeadTopic)
 }

@@ -75,11 +75,7 @@ func (t *transform) wrapEach(c *Consumer, handle transformEach) outputCall {
 // invokeTransform is invoke, and leaves the output of each record in its job.
 func (w *worker) invokeTransform(ctx context.Context) (left []Record, err error) {
 	t, call := w.e.transform, w.call
-	switch j := &call[0]; {
-	case t.each == nil:
-	case j.Streak != nil:
-		return nil, w.transformStreak(ctx, j)
-	default:
+	if j := &call[0]; t.each != nil {
 		j.Result, err = t.each(withAttempt(ctx, j.Attempts+1), &j.Record, nil)
 		return nil, err
 	}
@@ -105,26 +101,4 @@ func (w *worker) invokeTransform(ctx context.Context) (left []Record, err error)
 		outputs = outputs[j.Len():]
 	}
 	return batch, withRejected(err, rejected, len(batch))
-}
-
-// transformStreak is runStreak. The output of each record but the last goes straight to the claim.
-func (w *worker) transformStreak(ctx context.Context, j *job) error {
-	defer w.leaveStreak(j)
-	t := w.e.transform
-	records, tracker := j.Streak, trackerOf(j)
-	next := records.Next
-	spare := &output.Output{}
-	for {
-		r := records.Item()
-		out, err := t.each(ctx, r, spare)
-		if out != nil {
-			_, _, out.Next = describeRecord(r)
-		}
-		ended := ctx.Err() != nil || w.e.live.Err() != nil || tracker.Ownership.Err() != nil
-		failed := err != nil || t.Failed.Err() != nil
-		if failed || ended || !tracker.held.FinishInStreak(out, next) {
-			j.Result = out
-			return err
-		}
-	}
 }

@@ -137,7 +137,8 @@ func behindFailures(m *monitor, now time.Time, known []progress.Obstacle) (list 
 	named := slices.ContainsFunc(known, func(o progress.Obstacle) bool {
 		return o.Cause == keyWaits || (o.Cause == "handler" && o.Role != "")
 	})
-	if named || now.Sub(failure.GaveUp) > time.Minute {
+	// Calls that fail by their timeout can take minutes from one dead letter to the next.
+	if named || now.Sub(failure.Until) > time.Minute || now.Sub(failure.GaveUp) > heldBackAgain {
 		return nil
 	}
 

@@ -161,7 +161,7 @@ func (p *program) reportTopic(topic string) {
 
 func (p *program) headerText(key string, value []byte) string {
 	switch key {
-	case consumer.HeaderDeadTimestamp, "__dlq.errors.retry.at", "__dlq.errors.retry.since":
+	case consumer.HeaderDeadTimestamp, "__dlq.errors.retry.at":
 		return "TIME"
 	case "traceparent":
 		r := consumer.Record{Headers: consumer.Headers{{Key: key, Value: value}}}

@@ -89,25 +89,25 @@ func TestVersion1IsWrittenWhileItFits(t *testing.T) {
 }
 
 // Groups have stored such lists, so never edit the file.
-func TestTheCountOfProvenRecordsFollowsTheEntries(t *testing.T) {
+func TestTheStateOfTheBreakerFollowsTheEntries(t *testing.T) {
 	file, err := os.ReadFile("testdata/proven1.txt")
 	require.NoError(t, err)
 	stored, want := strings.TrimSpace(string(file)), *sample
-	want.Proven = 2
+	want.Breaker = 2
 
 	list, err := Parse(1000, stored)
 	require.NoError(t, err)
 	require.Equal(t, &want, list)
 	text, _ := want.Text(MaxText)
 	require.Equal(t, stored, text)
-	require.Equal(t, 1, list.From(1001).Proven)
+	require.Equal(t, 2, list.From(1001).Breaker, "a lower number would mean an open breaker")
 
 	text, whole := want.Text(len(stored) - 1)
 	require.True(t, whole, "no entry gives way to it")
 	require.Equal(t, released(t), text)
 
 	inRuns := failedBatches().Compact(MaxText)
-	inRuns.Proven = 3
+	inRuns.Breaker = 3
 	text, _ = inRuns.Text(MaxText)
 	list, err = Parse(1000, text)
 	require.NoError(t, err)
@@ -147,8 +147,8 @@ func FuzzParse(f *testing.F) {
 		require.LessOrEqual(t, len(text), int(room))
 		again, err := Parse(offset, text)
 		require.NoError(t, err)
-		if again != nil && again.Proven == 0 { // it is left out if it does not fit
-			list.Proven = 0
+		if again != nil && again.Breaker == 0 { // it is left out if it does not fit
+			list.Breaker = 0
 		}
 		if whole {
 			require.Equal(t, list, again)

@@ -23,9 +23,9 @@ const (
 	// maxEntries bounds the memory of a list of version 2. Version 1 cannot have as many.
 	maxEntries = 1 << 16
 
-	// The entry with List.Proven has the sum of provenMark and that count as its hash.
-	provenMark = 0xE71D << 16
-	maxProven  = 1<<16 - 1
+	// The entry with List.Breaker has the sum of breakerMark and that count as its hash.
+	breakerMark = 0xE71D << 16
+	maxBreaker  = 1<<16 - 1
 )
 
 // The lowest bits of an entry.
@@ -69,8 +69,8 @@ func (l *List) Text(room int) (text string, whole bool) {
 		return "", false
 	}
 
-	if l.Proven > 0 {
-		count := Entry{Offset: l.End, Keyed: true, Hash: provenMark + uint32(min(l.Proven, maxProven))}
+	if l.Breaker > 0 {
+		count := Entry{Offset: l.End, Keyed: true, Hash: breakerMark + uint32(min(l.Breaker, maxBreaker))}
 		if longer := count.append(entries, previous, 0); len(longer) <= forEntries {
 			entries = longer
 		}
@@ -171,8 +171,8 @@ func (r *reader) list(runs bool) *List {
 		if e.Keyed {
 			e.Hash = r.fixed()
 		}
-		if at == l.End && e.Hash&^maxProven == provenMark {
-			l.Proven = int(e.Hash - provenMark)
+		if at == l.End && e.Hash&^maxBreaker == breakerMark {
+			l.Breaker = int(e.Hash - breakerMark)
 		}
 		var further int64
 		switch {

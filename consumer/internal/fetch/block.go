@@ -86,7 +86,8 @@ type Footprint struct {
 	account *account
 	cell    *Cell
 	extents []extent
-	slots   int64 // see memory.Slots
+	slots   int64             // see memory.Slots
+	held    map[uint64]*block // see Hold
 }
 
 // An extent is consecutive records that point into the same block.
@@ -117,6 +118,34 @@ func (f *Footprint) Add(rd *Reading, end int64, pinned bool, own int) {
 	}
 	f.extents = append(f.extents, e)
 	f.account.add(decoded, e.own)
+}
+
+// Hold keeps the block of the record at an offset counted beyond Release, until Drop is called with the same id.
+func (f *Footprint) Hold(id uint64, offset int64) {
+	i := slices.IndexFunc(f.extents, func(e extent) bool { return offset < e.end })
+	if i < 0 || f.extents[i].in == nil {
+		return
+	}
+	if f.held == nil {
+		f.held = map[uint64]*block{}
+	}
+	f.held[id] = f.extents[i].in
+	f.held[id].refer(byRecords)
+}
+
+// Drop ends the Hold with an id, if there is one.
+func (f *Footprint) Drop(id uint64) {
+	if b := f.held[id]; b != nil {
+		b.refer(-byRecords)
+		delete(f.held, id)
+	}
+}
+
+// DropAll ends each Hold.
+func (f *Footprint) DropAll() {
+	for id := range f.held {
+		f.Drop(id)
+	}
 }
 
 // Release notes that so many records are left, and none of them below the offset done.

@@ -207,9 +207,9 @@ func (l *Ledger) HasFailed(offset int64) bool {
 	return failed
 }
 
-// Inherit notes the attempts of a former owner, for a record that has arrived.
-func (l *Ledger) Inherit(f *Filter, offset int64) {
-	if attempts := f.offsets[offset]; attempts > l.attempts[offset] {
+// Inherit notes the attempts of a former owner, up to most, for a record that has arrived.
+func (l *Ledger) Inherit(f *Filter, offset int64, most int) {
+	if attempts := min(f.offsets[offset], most); attempts > l.attempts[offset] {
 		l.attempts[offset] = attempts
 	}
 }

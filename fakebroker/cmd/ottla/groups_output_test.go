@@ -33,7 +33,7 @@ func (v virtual) list() *aside.List {
 
 // commitMarked commits a list as Transform would have.
 func (v virtual) commitMarked(list *aside.List) {
-	list.Transactional, list.Proven = true, 0
+	list.Transactional = true
 	text, _ := list.Text(aside.MaxText)
 	v.withAdmin(func(a *admin.Admin) {
 		_, err := a.AlterGroupOffsets(v.Context(), "billing",

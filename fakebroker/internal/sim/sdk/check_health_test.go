@@ -156,7 +156,7 @@ func (r *reader) track(e consumer.Event) {
 	case consumer.EventDeadLetter:
 		r.lettersInARow, r.lastLetter = r.lettersInARow+1, time.Now()
 		if errors.Is(e.Err, errBroken) && !r.w.NoLimit {
-			r.checkEvidence()
+			r.checkBreaker()
 		}
 	case consumer.EventAssigned, consumer.EventRevoked, consumer.EventLost:
 		if e.Topic == inputTopic {
@@ -183,16 +183,16 @@ func (w *world) watchEvents(p *process) {
 	}
 }
 
-// checkEvidence counts a dead letter of a broken handler. Ten successes allow one, and each minute allows ten. A letter
-// may be reported in a later minute than it was decided in. w.mu is held.
-func (r *reader) checkEvidence() {
+// checkBreaker counts a dead letter of a broken handler. Ten pass before the breaker opens, ten successes let one more
+// pass, and each minute allows ten. A letter may be reported in a later minute than it was decided in. w.mu is held.
+func (r *reader) checkBreaker() {
 	if r.broken == 0 {
 		r.firstBroken = time.Now()
 	}
 	r.broken++
 	minutes := int(time.Since(r.firstBroken)/time.Minute) + 2
-	if allowed := 10*minutes + r.successes/10; r.broken > allowed {
-		r.w.failLocked("safety: dead letters without evidence", "", "%d after %d successes, and %d are allowed",
+	if allowed := 10 + 10*minutes + r.successes/10; r.broken > allowed {
+		r.w.failLocked("safety: dead letters past the breaker", "", "%d after %d successes, and %d are allowed",
 			r.broken, r.successes, allowed)
 	}
 }

@@ -106,7 +106,7 @@ func TestMistakesOfServicesAreFound(t *testing.T) {
 			[]step{single, poison, {After: sec, Do: "redrive"}}},
 		{"finished records are kept", "bounds: waiting records hold memory",
 			[]step{single, {Do: "hang", OneKey: true, For: 17 * sec}, {Do: "trickle", N: 12, Size: 4000}}},
-		{"records are given up without evidence", "safety: dead letters without evidence",
+		{"records are given up without a limit", "safety: dead letters past the breaker",
 			[]step{single, {Do: "break", For: 3 * sec}, {Do: "write", N: 40}}},
 		{"a failure is accepted", "safety: skipped", []step{{Do: "read", How: "Pool"}, {Do: "fail"}, {Do: "write"}}},
 	} {

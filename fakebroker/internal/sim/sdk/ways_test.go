@@ -161,7 +161,7 @@ func (r *reader) runOptions(o *consumer.RunOptions) {
 	if !w.shares() {
 		o.Attempts = 3
 	}
-	if w.NoLimit || w.plants("records are given up without evidence") {
+	if w.NoLimit || w.plants("records are given up without a limit") {
 		consumer.DeadLettersPerMinute(0)(o)
 	}
 	if w.DeadLetter {

@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// These tests are about the evidence against the bad records that a new owner inherits. It skips the good ones.
+// These tests are about the failed records that a new owner inherits. It skips the good ones between them.
 
 type startsWorker func(*testing.T, *consumer.Consumer, *picky)
 
@@ -69,33 +68,18 @@ func TestADeployAfterABurstDoesNotDelayItsDeadLetters(t *testing.T) {
 	}
 }
 
-func TestARestartedJobHasTheEvidenceOfItsFirstRun(t *testing.T) {
-	withFleet(t, 3, func(t *testing.T, fl *fleet) {
-		fl.burst(3000)
-		w := &picky{isBad: oneIn(30)}
-		job := func(limit time.Duration) error {
-			c := fl.member(quiet, func(c *consumer.Config) { c.UntilEnd = true })
-			defer func() { require.NoError(t, c.Close()) }()
-			return c.Run(within(t, limit), w.handle, toDeadTopic)
-		}
-		require.ErrorIs(t, job(15*time.Second), context.DeadlineExceeded)
-		require.NoError(t, job(time.Minute))
-		require.Equal(t, 100, len(fl.all("dead")))
-	}, withDeadTopic)
-}
-
-func TestAnOutageAfterADeployGivesUpOnlyTheRecordsWithEvidence(t *testing.T) {
+func TestAnOutageAfterADeployOpensTheBreaker(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		tr := fl.burst(1400)
 		tr.ownFor(5*time.Second, withRun(), &picky{isBad: func(i int) bool { return i < 1400 && i%14 == 3 }})
 		tr.ownFor(80*time.Second, withRun(), &picky{isBad: func(int) bool { return true }})
 		good := slices.DeleteFunc(fl.all("dead"), func(r consumer.Record) bool { return keyNumber(r) < 1400 })
-		require.Equal(t, 10, len(good))
+		require.LessOrEqual(t, len(good), 10)
 	}, withDeadTopic)
 }
 
 // The handler ignores every second record, so those succeed in the outage.
-func TestDeploysInAnOutageCountNoSuccessTwice(t *testing.T) {
+func TestDeploysInAnOutageKeepTheBreakerOpen(t *testing.T) {
 	for name, start := range map[string]startsWorker{"Run": withRun(), "SetAside": withRun(consumer.SetAside(1 << 20))} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 3, func(t *testing.T, fl *fleet) {
@@ -104,25 +88,25 @@ func TestDeploysInAnOutageCountNoSuccessTwice(t *testing.T) {
 				for range minutes {
 					tr.ownFor(time.Minute, start, w)
 				}
-				require.LessOrEqual(t, len(fl.all("dead")), w.good/10+10*minutes)
+				require.LessOrEqual(t, len(fl.all("dead")), 10*minutes)
 			}, withDeadTopic)
 		})
 	}
 }
 
 // The handler ignores the records after the burst, so those succeed in the outage.
-func TestRecordsThatWereFinishedBeforeAnOutageAreNoEvidence(t *testing.T) {
+func TestRecordsThatWereFinishedBeforeAnOutageCloseNoBreaker(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		w := &picky{isBad: func(i int) bool { return i == 0 || (i >= 3000 && i < 3300) }}
 		tr := fl.burst(3300)
 		tr.ownFor(5*time.Second, withRun(), w)
 		tr.ownFor(50*time.Second, withRun(), w)
-		require.LessOrEqual(t, len(fl.all("dead")), 10+1+55/10)
+		require.LessOrEqual(t, len(fl.all("dead")), 10)
 	}, withDeadTopic)
 }
 
 // One record of the batch is bad for the former owner. For the new one, all of them fail.
-func TestFinishedRecordsAreNoEvidenceAgainstAWholeBatch(t *testing.T) {
+func TestAListExcusesNoFailureOfAWholeBatch(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		start := func(t *testing.T, c *consumer.Consumer, w *picky) {
 			batching(t, c, w.handleBatch, toDeadTopic, consumer.Concurrency(2), consumer.BatchRecords(200))
@@ -130,6 +114,6 @@ func TestFinishedRecordsAreNoEvidenceAgainstAWholeBatch(t *testing.T) {
 		tr := fl.burst(4000)
 		tr.ownFor(5*time.Second, start, &picky{isBad: func(i int) bool { return i == 3 }})
 		tr.ownFor(80*time.Second, start, &picky{isBad: func(i int) bool { return i < 4000 }})
-		require.InDelta(t, 15, len(fl.all("dead")), 5)
+		require.InDelta(t, 20, len(fl.all("dead")), 10, "ten open the breaker, and then ten in each minute")
 	}, withDeadTopic)
 }

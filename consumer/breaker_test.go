@@ -111,7 +111,7 @@ func TestAnOutageOfFiveMinutesMakesFewDeadLetters(t *testing.T) {
 	}
 }
 
-func TestTheSuccessesBeforeAnOutageAreNoEvidence(t *testing.T) {
+func TestTheSuccessesBeforeAnOutageDoNotKeepTheBreakerClosed(t *testing.T) {
 	for _, batches := range []bool{false, true} {
 		withFleet(t, 3, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 9000)
@@ -142,7 +142,7 @@ func (l *tally) asAWhole(fails func(consumer.Record) bool) func(context.Context,
 }
 
 // One record is bad. The others of its batch fail with it, while later records succeed. Then the outage begins.
-func TestTheFailuresOfABatchAreNoEvidenceAgainstAllItsRecords(t *testing.T) {
+func TestAnOutageAfterABadRecordOfABatchMakesFewDeadLetters(t *testing.T) {
 	for name, c := range map[string]struct {
 		opts    []consumer.RunOption
 		beginAt int // the outage begins after so many successes
@@ -165,7 +165,7 @@ func TestTheFailuresOfABatchAreNoEvidenceAgainstAllItsRecords(t *testing.T) {
 	}
 }
 
-func TestTheGoodPartsOfABatchAreEvidenceAgainstItsBadRecords(t *testing.T) {
+func TestTheGoodPartsOfABatchKeepTheBreakerClosed(t *testing.T) {
 	wiretest.LongTest(t)
 	for name, opts := range map[string][]consumer.RunOption{
 		"in order":     nil,
@@ -213,7 +213,7 @@ func TestOneBadRecordInTwelveGetsNoFurtherAttempt(t *testing.T) {
 	}
 }
 
-func TestRetriesHaveTheEvidenceOfTheirBacklog(t *testing.T) {
+func TestRetriesThatArriveTogetherDoNotOpenTheBreaker(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 2400)
 		var l tally
@@ -227,11 +227,11 @@ func TestRetriesHaveTheEvidenceOfTheirBacklog(t *testing.T) {
 	}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1), fakebroker.Topic("later", 1))
 }
 
-func TestTheNextRunOfAJobGivesEvidenceForItsRetries(t *testing.T) {
+func TestTheNextRunOfAJobGivesUpTenOfItsRetriesAMinute(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		job := func(handle consumer.Handler) {
 			c := fl.member(quiet, func(c *consumer.Config) { c.UntilEnd = true })
-			err := c.Run(within(t, 30*time.Second), handle, consumer.DeadLetter("dead"), consumer.RetryTopic("retry", time.Minute))
+			err := c.Run(within(t, 10*time.Minute), handle, consumer.DeadLetter("dead"), consumer.RetryTopic("retry", time.Minute))
 			require.NoError(t, err)
 			require.NoError(t, c.Close())
 		}
@@ -241,6 +241,7 @@ func TestTheNextRunOfAJobGivesEvidenceForItsRetries(t *testing.T) {
 
 		write(t, fl.cl, "orders", 100, 1200)
 		var l tally
+		began := time.Now()
 		job(l.failing(func(r consumer.Record) bool {
 			n, _ := strconv.Atoi(string(r.Value))
 			if n < 100 {
@@ -250,21 +251,22 @@ func TestTheNextRunOfAJobGivesEvidenceForItsRetries(t *testing.T) {
 		}))
 		l.once(t, 1200)
 		require.Len(t, fl.all("dead"), 100)
+		require.InDelta(t, 8, time.Since(began).Minutes(), 1.5, "it cannot tell them from an outage")
 	}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
 }
 
 func TestTheBadRecordsOfAQuietTopicBecomeDeadLetters(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 15)
+		write(t, fl.cl, "orders", 0, 25)
 		running(t, fl.member(quiet), failAll, consumer.Attempts(1), consumer.DeadLetter("dead"))
 		time.Sleep(30 * time.Second)
-		require.Len(t, fl.all("dead"), 10)
+		require.Len(t, fl.all("dead"), 20)
 		time.Sleep(time.Minute)
-		require.Len(t, fl.all("dead"), 15)
+		require.Len(t, fl.all("dead"), 25)
 	}, fakebroker.Topic("dead", 1))
 }
 
-// The broker delivers only 2,000 records from the first unfinished one on. When those are done, no evidence can come.
+// The broker delivers only 2,000 records from the first unfinished one on. When those are done, no other can succeed.
 func TestBadJobsDoNotStopAQueueWithADeadLetterTopic(t *testing.T) {
 	for name, c := range map[string]struct {
 		bad     func(consumer.Record) bool

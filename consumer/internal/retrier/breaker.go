@@ -1,0 +1,28 @@
+package retrier
+
+// Counts reports whether CountSuccesses can change anything. It takes no lock.
+func (r *Retrier) Counts() bool { return r.loaded.Load() }
+
+// CountSuccesses is retry.Breakers.CountSuccesses. It takes no lock once successes have outweighed all failures.
+func (r *Retrier) CountSuccesses(topic string, n int, counted bool) {
+	if r.Counts() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.state.Breakers.CountSuccesses(topic, n, counted)
+		r.loaded.Store(r.state.Breakers.Loaded())
+	}
+}
+
+// Returned is retry.Breakers.Returned.
+func (r *Retrier) Returned(topic string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Breakers.Returned(topic)
+}
+
+// HandOver is retry.Breakers.HandOver.
+func (r *Retrier) HandOver(topic string, waiting int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Breakers.HandOver(topic, waiting)
+}
