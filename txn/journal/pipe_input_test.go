@@ -37,9 +37,10 @@ type piping struct {
 	ended chan struct{}
 	err   error // with ended
 
-	mu        sync.Mutex
-	got       []string
-	conflicts int // the next calls of the handler fail so often
+	mu          sync.Mutex
+	got         []string
+	conflicts   int       // the next calls of the handler fail so often
+	lockedUntil time.Time // until then, they run into the lock timeout of MySQL
 }
 
 func (s *shop) pipe(j *Journal, group string, opts ...consumer.Option) *piping {
@@ -51,6 +52,13 @@ func (s *shop) pipe(j *Journal, group string, opts ...consumer.Option) *piping {
 		defer close(p.ended)
 		p.err = j.Pipe(s.t.Context(), c, func(_ context.Context, _ *Tx, r consumer.Record) error {
 			time.Sleep(100 * time.Millisecond)
+			p.mu.Lock()
+			isLocked := time.Now().Before(p.lockedUntil)
+			p.mu.Unlock()
+			if isLocked {
+				time.Sleep(50 * time.Second)
+				return &MySQLError{Number: 1205}
+			}
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			if p.conflicts > 0 {
@@ -118,6 +126,32 @@ func (s *shop) replaceInput() {
 	_, err := admin.New(s.cl).DeleteTopics(s.t.Context(), "input")
 	require.NoError(s.t, err)
 	require.NoError(s.t, s.k.CreateTopic(s.t.Context(), fakebroker.TopicSpec{Name: "input", Partitions: 1, Replicas: 1}))
+}
+
+// Each of these waits is longer than MaxPollInterval.
+func TestPipeOutlastsASilentHostAndALockedRow(t *testing.T) {
+	const trouble = 12 * time.Minute
+	for _, isSilent := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShop(t)
+			j := s.open()
+			defer j.abandon()
+			p := s.pipe(j, "billing")
+			time.Sleep(10 * time.Second)
+			if host := &j.db.names.(view).p.poolWait; isSilent {
+				host.Store(int64(trouble))
+				time.AfterFunc(trouble, func() { host.Store(0) })
+			} else {
+				p.mu.Lock()
+				p.lockedUntil = time.Now().Add(trouble)
+				p.mu.Unlock()
+			}
+			want := s.writeInput("", 3)
+			time.Sleep(trouble + 2*time.Minute)
+			require.NoError(t, p.result())
+			require.Equal(t, want, p.values())
+		})
+	}
 }
 
 func TestPipeEndsWhenItsPartitionIsHalted(t *testing.T) {
