@@ -28,6 +28,8 @@ type day struct {
 const (
 	poisonKey = "key-1"
 	hotKey    = "key-3"
+
+	callTimeout = 10 * time.Second
 )
 
 var (
@@ -40,8 +42,10 @@ var ofApplication = []day{
 	{Day: handlerDay("database_down", days.All, "database"), call: databaseDown},
 	{Day: handlerDay("database_slow", days.All, "database"), call: databaseSlow},
 	{Day: handlerDay("poison_record", withKey(poisonKey), "database"), call: poison},
-	{Day: days.Day{Name: "bad_thousandth", Trouble: rush, Shape: crowd, Touches: isThousandth, Errors: []string{"database"}},
+	{Day: days.Day{Name: "bad_thousandth", Trouble: rush(50), Shape: crowd, Touches: isThousandth, Errors: []string{"database"}},
 		call: rejectThousandth},
+	{Day: days.Day{Name: "hung_thousandth", Trouble: rush(200), Shape: crowd, Touches: isThousandth, Errors: []string{"database"},
+		Timeout: callTimeout}, call: hangThousandth}, // a rebalance waits for the running calls
 	{Day: handlerDay("bad_deploy", days.All, "database"), call: badDeploy},
 	{Day: handlerDay("hung_call", withKey(poisonKey)), call: hang},
 	{Day: days.Day{Name: "hot_key", Trouble: days.Wait, Shape: heat, Touches: withKey(hotKey)}, call: lockHotRow},
@@ -77,6 +81,8 @@ func (d *day) fits(p *program, s *days.Service) bool {
 	switch {
 	case d.registryDown:
 		return p.topics[0] == topic
+	case d.is("hung_thousandth"): // a costly day, for the programs that retry in memory beside other records
+		return matches("run+,in_memory+,set_aside+,worker+,transform+,run_share", p.name)
 	case d.call != nil && !d.is("hot_key"):
 		return p.calls
 	}
@@ -144,12 +150,14 @@ func poison(_ context.Context, c *Cell, rec *days.Record) error {
 	return errBad
 }
 
-// rush makes so many records that those after a bad one fill a buffer of 1,000 before its attempts are used up.
-func rush(r *days.Run) {
-	const each = 5 * time.Second
-	for range days.Length / each {
-		r.Feed(250)
-		time.Sleep(each)
+// rush makes so many records a second that those after a bad one fill a buffer of 1,000 before its attempts are used up.
+func rush(rate int) func(*days.Run) {
+	return func(r *days.Run) {
+		const each = 5
+		for range days.Length / (each * time.Second) {
+			r.Feed(each * rate)
+			time.Sleep(each * time.Second)
+		}
 	}
 }
 
@@ -169,6 +177,14 @@ func rejectThousandth(_ context.Context, c *Cell, rec *days.Record) error {
 	}
 	c.note(rec, func(f *fate) { f.bad = true })
 	return errBad
+}
+
+// hangThousandth makes each attempt of those records run into a timeout. All their attempts need 20 workers.
+func hangThousandth(ctx context.Context, c *Cell, rec *days.Record) error {
+	if isThousandth(c.Run, rec) {
+		days.Sleep(ctx, callTimeout)
+	}
+	return rejectThousandth(ctx, c, rec)
 }
 
 // badDeploy takes each record for invalid. Plain errors for all records are the day database_down.

@@ -74,11 +74,10 @@ func (c *Cell) repeated() string {
 	}), "are repeated")
 }
 
-// goodDeadLetters has the default limit: ten records a minute, and one for every ten that succeed in the trouble.
+// goodDeadLetters has the default limit: ten records a minute. Each process has a limit of its own, and a breaker that lets
+// ten records pass before it opens.
 func (c *Cell) goodDeadLetters() string {
-	limit := 10 * (len(c.processes) + int(days.Length/time.Minute)) // each process has a limit of its own
-	inTrouble := func(rec *days.Record) bool { return rec.Done >= c.Run.Began && rec.Done < c.Run.Began+days.Length }
-	limit += len(c.Run.Select(func(rec *days.Record) bool { return rec.Times > 0 && inTrouble(rec) })) / 10
+	limit := 10 * (2*len(c.processes) + int(days.Length/time.Minute))
 	if !c.day.is("database_down", "database_slow") {
 		limit = 0
 	}

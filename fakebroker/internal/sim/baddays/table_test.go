@@ -38,7 +38,7 @@ var someCells = append([]string{
 	"rows/service_killed", "files/database_down_and_deploy", "run/new_ca", "submit/restored_cluster",
 	"in_memory/database_down", "mux/poison_record", "set_aside/hot_key", "run/limited_api_and_deploy",
 	"transform/hung_call", "transform/full_disk_and_deploy", "transform_retries/database_slow_and_deploy",
-	"run/bad_thousandth_and_deploy",
+	"run/bad_thousandth_and_deploy", "run/hung_thousandth",
 }, quickCells...)
 
 func TestSample(t *testing.T) {
