@@ -16,13 +16,14 @@ import (
 // any transaction.
 //
 // Open refuses autocommit=0, completion_type, sql_select_limit, READ UNCOMMITTED as the default level, and a binary
-// log of statements. It also refuses Galera, a group with several primaries, TiDB and Vitess. It cannot notice two primaries
-// that replicate each other: write to only one of them.
+// log of statements. It refuses a character_set_connection that is binary or differs from character_set_client, as
+// collation_connection can make it. It also refuses Galera, a group with several primaries, TiDB and Vitess. It cannot
+// notice two primaries that replicate each other: write to only one of them. On MariaDB, Open fails with sql_safe_updates.
 //
 // DDL, such as TRUNCATE, causes an implicit commit, and a stored procedure can commit or roll back. So Do and Pipe refuse
-// those statements, and so does any transaction after Add. To call a procedure, begin the transaction yourself, and call
-// it before Add or Commit. They fail if it has ended the transaction. Stored functions, triggers and TEMPORARY tables work
-// everywhere.
+// those statements, and so does any transaction after Add. Stored functions, triggers and TEMPORARY tables work everywhere.
+// A stored function may call a procedure, which then cannot commit. You can also begin the transaction yourself, and call
+// the procedure before Add or Commit. They fail if it has ended the transaction.
 //
 // If rows of ottla_outbox lack their row in ottla_outbox_seal, as after a restore of only one table, Health reports them
 // as held. This statement sends them, after any later records with the same key:

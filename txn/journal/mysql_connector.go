@@ -25,6 +25,7 @@ import (
 //   - A new connection gets 10 s for its handshake, unless its context has a deadline.
 //   - A connection whose server has become read-only is closed after that error, so the pool follows a switchover.
 //   - A transaction sets a savepoint before its first statement that might end it, such as CALL or DDL.
+//   - The connection of sql.Conn.Raw has driver.ExecerContext, but not the deprecated driver.Execer.
 func MySQLConnector(c driver.Connector) driver.Connector {
 	if wrapped, ok := c.(*sealConnector); ok {
 		return wrapped

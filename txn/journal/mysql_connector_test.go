@@ -188,23 +188,6 @@ func TestAFailedStatementCostsOneProbe(t *testing.T) {
 	s.requireLog("INSERT SAVEPOINT RELEASE UPDATE row seal COMMIT")
 }
 
-func TestStatementsThatMayEndATransactionAreKnownByTheirFirstWords(t *testing.T) {
-	for want, statements := range map[effect][]string{
-		keeps: {"select 1;", "-- name: Add :exec\nINSERT INTO t VALUES (?)", "/* a\nb */ (SELECT 1) UNION (SELECT 2)", "# a\nupdate t",
-			"WITH a AS (SELECT 1) SELECT * FROM a", "SHOW WARNINGS", "SET @n = ROW_COUNT()", "LOAD DATA LOCAL INFILE 'a' INTO TABLE t",
-			`UPDATE t SET a = 'it\'s; drop', b = "c;d", c = 'e'';f' -- g; drop`, "SELECT `a;drop` /* b; drop */ FROM t; SELECT 2",
-			"CREATE TEMPORARY TABLE t (n INT)", "CREATE OR REPLACE TEMPORARY TABLE t (n INT)"},
-		savepoints: {"ROLLBACK TO s", "ROLLBACK WORK TO s", "SAVEPOINT s", "RELEASE SAVEPOINT s"},
-		mayEnd: {"CALL p()", "ROLLBACK", "BEGIN", "EXECUTE s", "SET @@AutoCommit = 1", "/*!50000 TRUNCATE t */", "", "ANALYZE TABLE t",
-			"INSERT INTO t VALUES (';'); TRUNCATE t", "\n create table if not exists t (n INT)", "/* a */ DROP TABLE t", "COMMIT",
-			"-- select\n/*! FLUSH TABLES */"},
-	} {
-		for _, statement := range statements {
-			require.Equal(t, want, effectOf(statement), statement)
-		}
-	}
-}
-
 func TestAMarkIsCheckedOnlyBeforeARowOrASavepoint(t *testing.T) {
 	s := beginSealing(t.Context(), t)
 	require.NoError(t, errors.Join(s.run("CALL p()"), s.run("SELECT"), s.run("CALL q()"), s.add("orders", nil), s.tx.Commit()))

@@ -21,7 +21,8 @@ func (m *mysqlStore) checkSettings(ctx context.Context) error {
 		s[name] = value
 		return err
 	}, `SHOW VARIABLES WHERE Variable_name IN ('version', 'version_comment', 'autocommit', 'completion_type', 'transaction_isolation',
-		'tx_isolation', 'log_bin', 'binlog_format', 'wsrep_on', 'group_replication_single_primary_mode', 'sql_select_limit')`)
+		'tx_isolation', 'log_bin', 'binlog_format', 'wsrep_on', 'group_replication_single_primary_mode', 'sql_select_limit',
+		'character_set_client', 'character_set_connection')`)
 	if err != nil {
 		return err
 	}
@@ -76,6 +77,11 @@ func (s mysqlSettings) check() error {
 	}
 	if limit, ok := s["sql_select_limit"]; ok && limit != noSelectLimit {
 		errs = append(errs, fmt.Errorf("with sql_select_limit = %s, the sender would see only a part of its rows; set it to DEFAULT", limit))
+	}
+	// The driver sends bytes as text, which the server converts from the first character set to the second.
+	if from, to := s["character_set_client"], s["character_set_connection"]; from != to || to == "binary" {
+		errs = append(errs, fmt.Errorf("with character_set_client = %s and character_set_connection = %s, the server changes or refuses "+
+			"the journal's bytes; set charset=utf8mb4 in the DSN, and remove both variables and collation_connection from it", from, to))
 	}
 	return errors.Join(errs...)
 }

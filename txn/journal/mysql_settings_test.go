@@ -32,6 +32,15 @@ func TestALimitOnAllQueriesIsRefused(t *testing.T) {
 	require.ErrorContains(t, mysqlSettings{"sql_select_limit": "1000"}.check(), "set it to DEFAULT")
 }
 
+func TestCharacterSetsThatChangeBytesAreRefused(t *testing.T) {
+	check := func(client, connection string) error {
+		return mysqlSettings{"character_set_client": client, "character_set_connection": connection}.check()
+	}
+	require.NoError(t, errors.Join(check("utf8mb4", "utf8mb4"), check("latin1", "latin1")))
+	require.ErrorContains(t, check("utf8mb4", "utf8mb3"), "charset=utf8mb4")
+	require.ErrorContains(t, check("binary", "binary"), "charset=utf8mb4")
+}
+
 func TestTheFormatOfALogThatIsOffDoesNotMatter(t *testing.T) {
 	require.NoError(t, mysqlSettings{"log_bin": "OFF", "binlog_format": "STATEMENT"}.check())
 	require.ErrorContains(t, mysqlSettings{"log_bin": "ON", "binlog_format": "STATEMENT"}.check(), "set it to ROW")

@@ -1,9 +1,6 @@
 package journal
 
-import (
-	"regexp"
-	"strings"
-)
+import "strings"
 
 // effect says what a statement that succeeds does to its transaction. The driver does not show the server's flag for an
 // open transaction, and that would come too late anyway: nothing undoes a commit.
@@ -15,34 +12,129 @@ const (
 	mayEnd                   // as DDL does and a procedure can; so does anything that is not known to be harmless
 )
 
-var (
-	// inert matches quoted text and plain comments. The server runs a comment such as /*! */ or /*M! */.
-	inert = regexp.MustCompile(`(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|(?:--\s|#)[^\n]*|/\*[^!M].*?\*/`)
-	// firstWords skips such comments.
-	firstWords = regexp.MustCompile(`^(?:\s|\(|(?:--\s|#).*\n|/\*[^!M](?s:.*?)\*/)*(\w+)\s*(\w*)\s*(\w*)\s*(\w*)`)
-)
-
 // effectOf takes several statements too, as with multiStatements.
-func effectOf(text string) (worst effect) {
-	if !strings.Contains(strings.TrimRight(text, "; \t\r\n"), ";") {
-		return effectOfOne(text)
+func effectOf(text string) effect {
+	s := scanner{text: text, escapes: true}
+	if !strings.Contains(strings.TrimRight(text, "; \t\r\n"), ";") { // the usual case needs only the first words
+		return effectOfOne(s.firstWords(), text)
 	}
-	for statement := range strings.SplitSeq(inert.ReplaceAllString(text, " "), ";") {
-		if strings.TrimSpace(statement) != "" {
-			worst = max(worst, effectOfOne(statement))
-		}
+	worst, isClosed := s.worst()
+	if !isClosed { // the server may have NO_BACKSLASH_ESCAPES
+		plain, _ := scanner{text: text}.worst()
+		worst = max(worst, plain)
 	}
 	return worst
 }
 
-func effectOfOne(statement string) effect {
-	words := firstWords.FindStringSubmatch(statement)
-	if words == nil {
-		return mayEnd
+// scanner divides SQL into words, comments, quoted text and statements, as the server does.
+type scanner struct {
+	text    string
+	at      int
+	escapes bool // a backslash in a string escapes the next byte
+}
+
+// worst returns the worst effect of the whole statements. isClosed is false if the text ends inside quotes.
+func (s scanner) worst() (worst effect, isClosed bool) {
+	for ; s.at < len(s.text); s.at++ {
+		s.skipBlanks()
+		if s.at == len(s.text) || s.text[s.at] == ';' {
+			continue
+		}
+		start := s.at
+		words := s.firstWords()
+		if !s.skipStatement() {
+			return worst, false
+		}
+		worst = max(worst, effectOfOne(words, s.text[start:s.at]))
 	}
-	has := func(i int, word string) bool { return strings.EqualFold(words[i], word) }
+	return worst, true
+}
+
+// firstWords stops at anything that is no word, such as a quoted name.
+func (s *scanner) firstWords() (words [4]string) {
+	for s.skipBlanks(); strings.HasPrefix(s.text[s.at:], "("); s.skipBlanks() {
+		s.at++
+	}
+	for n := range words {
+		start := s.at
+		for s.at < len(s.text) && isWordByte(s.text[s.at]) {
+			s.at++
+		}
+		words[n] = s.text[start:s.at]
+		s.skipBlanks()
+	}
+	return words
+}
+
+func isWordByte(c byte) bool {
+	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') || c == '_'
+}
+
+// skipBlanks skips white space and comments.
+func (s *scanner) skipBlanks() {
+	for s.at < len(s.text) {
+		if s.text[s.at] <= ' ' {
+			s.at++
+		} else if !s.skipComment() {
+			return
+		}
+	}
+}
+
+// skipComment reports whether a comment was next. /*! */ and /*M! */ are none, because the server runs their text.
+func (s *scanner) skipComment() bool {
+	switch rest := s.text[s.at:]; {
+	case rest[0] == '#', strings.HasPrefix(rest, "--") && (len(rest) == 2 || rest[2] <= ' '):
+		_, rest, _ = strings.Cut(rest, "\n")
+		s.at = len(s.text) - len(rest)
+	case strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*!") && !strings.HasPrefix(rest, "/*M!"):
+		_, rest, _ = strings.Cut(rest[2:], "*/")
+		s.at = len(s.text) - len(rest)
+	default:
+		return false
+	}
+	return true
+}
+
+// skipStatement moves to the semicolon that ends the statement, or to the end of the text.
+func (s *scanner) skipStatement() (isClosed bool) {
+	for s.at < len(s.text) {
+		switch s.text[s.at] {
+		case ';':
+			return true
+		case '\'', '"', '`':
+			if !s.skipQuoted() {
+				return false
+			}
+		case '#', '-', '/':
+			if !s.skipComment() {
+				s.at++
+			}
+		default:
+			s.at++
+		}
+	}
+	return true
+}
+
+// skipQuoted reads a doubled quote as two texts, which end at the same place.
+func (s *scanner) skipQuoted() (isClosed bool) {
+	quote := s.text[s.at]
+	for i := s.at + 1; i < len(s.text); i++ {
+		if c := s.text[i]; c == quote {
+			s.at = i + 1
+			return true
+		} else if c == '\\' && s.escapes && quote != '`' {
+			i++
+		}
+	}
+	return false
+}
+
+func effectOfOne(words [4]string, statement string) effect {
+	has := func(n int, word string) bool { return strings.EqualFold(words[n-1], word) }
 	isHarmless := false
-	switch strings.ToUpper(words[1]) {
+	switch strings.ToUpper(words[0]) {
 	case "SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "TABLE", "VALUES", "DO", "SHOW", "EXPLAIN", "DESCRIBE", "DESC",
 		"GET", "SIGNAL", "USE", "KILL":
 		return keeps
@@ -53,15 +145,26 @@ func effectOfOne(statement string) effect {
 			return savepoints
 		}
 	case "CREATE", "DROP":
-		isHarmless = has(2, "TEMPORARY") || has(4, "TEMPORARY")
+		isHarmless = has(2, "TEMPORARY") || (has(2, "OR") && has(4, "TEMPORARY"))
 	case "LOAD":
 		isHarmless = has(2, "DATA") || has(2, "XML")
 	case "SET":
 		isOther := has(2, "PASSWORD") || has(2, "STATEMENT") || has(2, "DEFAULT")
-		isHarmless = !isOther && !strings.Contains(strings.ToLower(statement), "autocommit")
+		isHarmless = !isOther && !namesAutocommit(statement)
 	}
 	if isHarmless {
 		return keeps
 	}
 	return mayEnd
+}
+
+// namesAutocommit also looks into quotes, since a name may have them. It copies nothing of a long statement.
+func namesAutocommit(statement string) bool {
+	const name = "autocommit"
+	for i := range len(statement) - len(name) + 1 {
+		if statement[i]|0x20 == 'a' && statement[i+1]|0x20 == 'u' && strings.EqualFold(statement[i:i+len(name)], name) {
+			return true
+		}
+	}
+	return false
 }

@@ -38,7 +38,8 @@ func (t *sealTx) note(err error) error {
 
 var (
 	errMayEnd = errors.New("journal: this statement could make MySQL commit a part of the transaction, as DDL does and a stored " +
-		"procedure can: run it outside the transaction, or in a transaction of your own before Add")
+		"procedure can: run it outside the transaction, or in a transaction of your own before Add. " +
+		"A stored function may call a procedure, which then cannot commit")
 	errEndedEarly = errors.New("journal: an earlier statement, such as TRUNCATE or a stored procedure, has ended the transaction, " +
 		"so the records would not share its fate: remove that COMMIT or ROLLBACK, or run the statement outside the transaction")
 )

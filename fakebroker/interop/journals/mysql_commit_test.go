@@ -38,6 +38,7 @@ func TestMySQLCommits(t *testing.T) {
 		"lost seal":         (*shop).requireUnsealedRowsAreReported,
 		"early end":         (*shop).requireNoStatementSplitsATransaction,
 		"diagnostics":       (*shop).requireDiagnosticsAreUnchanged,
+		"function":          (*shop).requireAFunctionMayCallAProcedure,
 		"many rows":         (*shop).requireALongChangeIsSettled,
 	})
 }
@@ -309,7 +310,8 @@ func (s *shop) requireNoStatementSplitsATransaction() {
 	s.exec(`CREATE PROCEDURE gives_up() ROLLBACK`)
 	s.exec(`CREATE PROCEDURE begins_again() BEGIN START TRANSACTION; COMMIT; START TRANSACTION; END`)
 	ctx, j := s.t.Context(), s.open(way{})
-	for _, statement := range []string{`TRUNCATE orders`, `ANALYZE TABLE orders`, `CALL gives_up()`, `CALL begins_again()`, `CALL harmless()`} {
+	for _, statement := range []string{`TRUNCATE orders`, `ANALYZE TABLE orders`, "--\nCREATE TABLE copied AS\nSELECT 1 AS n",
+		`CALL gives_up()`, `CALL begins_again()`, `CALL harmless()`} {
 		require.ErrorContains(s.t, j.Do(ctx, func(ctx context.Context, tx *journal.Tx) error {
 			_, first := tx.ExecContext(ctx, `INSERT INTO invoices VALUES ('half')`)
 			_, second := tx.ExecContext(ctx, statement)
@@ -326,6 +328,22 @@ func (s *shop) requireNoStatementSplitsATransaction() {
 	}
 	require.Zero(s.t, s.count(`SELECT count(*) FROM invoices`))
 	require.Equal(s.t, []string{`CALL harmless()`}, valuesOf(s.read("orders", 1)))
+}
+
+func (s *shop) requireAFunctionMayCallAProcedure() {
+	s.exec(`CREATE PROCEDURE adds(id TEXT) BEGIN INSERT INTO invoices VALUES (id); IF id = 'commits' THEN COMMIT; END IF; END`)
+	s.exec(`CREATE FUNCTION calls(id TEXT) RETURNS INT DETERMINISTIC BEGIN CALL adds(id); RETURN 0; END`)
+	j := s.open(way{})
+	call := func(id string) error {
+		return j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
+			_, err := tx.ExecContext(ctx, "--\n-- Add an invoice\n--\n/*MakeInvoice*/ SELECT calls(?)", id)
+			return errors.Join(err, tx.Submit(update("a", id)))
+		})
+	}
+	require.ErrorContains(s.t, call("commits"), "Error 1422")
+	require.NoError(s.t, call("harmless"))
+	require.Equal(s.t, 1, s.count(`SELECT count(*) FROM invoices`))
+	s.requireOrders("harmless")
 }
 
 func (s *shop) requireDiagnosticsAreUnchanged() {

@@ -163,6 +163,7 @@ func (s *shop) requireOpenRefusesSettings() {
 	for setting, want := range map[string]string{
 		"autocommit=0": "autocommit = OFF", "completion_type='CHAIN'": "completion_type = CHAIN",
 		level + "='READ-UNCOMMITTED'": "isolation = READ-UNCOMMITTED", "binlog_format='STATEMENT'": "binlog_format = STATEMENT",
+		"collation_connection='utf8_unicode_ci'": "character_set_connection = utf8", "charset=binary": "character_set_client = binary",
 	} {
 		pod := s.with(setting)
 		require.ErrorContains(s.t, pod.openError(), want)
