@@ -35,6 +35,7 @@ type Tx interface {
 	Rollback() error
 }
 
-// Core lets pgxjournal reach private code of package journal, which sets it when it is initialised. Its methods have
-// types of that package, so pgxjournal declares their interface.
-var Core any
+// Journal lets pgxjournal reach private code of package journal, which sets it when it is initialised. Its methods have
+// types of that package, so pgxjournal declares their interface. Rename it when a method goes, or an older pgxjournal
+// would build and then panic.
+var Journal any
