@@ -98,24 +98,26 @@ func (s *scanner) skipComment() bool {
 
 // skipStatement moves to the semicolon that ends the statement, or to the end of the text.
 func (s *scanner) skipStatement() (isClosed bool) {
-	for s.at < len(s.text) {
-		switch s.text[s.at] {
-		case ';':
+	for {
+		text, i := s.text, s.at
+		for i < len(text) && !isSyntax[text[i]] {
+			i++
+		}
+		s.at = i
+		switch {
+		case i == len(text) || text[i] == ';':
 			return true
-		case '\'', '"', '`':
+		case text[i] == '\'' || text[i] == '"' || text[i] == '`':
 			if !s.skipQuoted() {
 				return false
 			}
-		case '#', '-', '/':
-			if !s.skipComment() {
-				s.at++
-			}
-		default:
+		case !s.skipComment():
 			s.at++
 		}
 	}
-	return true
 }
+
+var isSyntax = [256]bool{';': true, '\'': true, '"': true, '`': true, '#': true, '-': true, '/': true}
 
 // skipQuoted reads a doubled quote as two texts, which end at the same place.
 func (s *scanner) skipQuoted() (isClosed bool) {

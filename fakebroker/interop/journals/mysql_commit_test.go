@@ -331,8 +331,10 @@ func (s *shop) requireNoStatementSplitsATransaction() {
 }
 
 func (s *shop) requireAFunctionMayCallAProcedure() {
-	s.exec(`CREATE PROCEDURE adds(id TEXT) BEGIN INSERT INTO invoices VALUES (id); IF id = 'commits' THEN COMMIT; END IF; END`)
-	s.exec(`CREATE FUNCTION calls(id TEXT) RETURNS INT DETERMINISTIC BEGIN CALL adds(id); RETURN 0; END`)
+	s.exec(`CREATE PROCEDURE adds(id TEXT) INSERT INTO invoices VALUES (id)`)
+	s.exec(`CREATE PROCEDURE commits() COMMIT`)
+	s.exec(`CREATE FUNCTION calls(id TEXT) RETURNS INT DETERMINISTIC
+		BEGIN CALL adds(id); IF id = 'commits' THEN CALL commits(); END IF; RETURN 0; END`)
 	j := s.open(way{})
 	call := func(id string) error {
 		return j.Do(s.t.Context(), func(ctx context.Context, tx *journal.Tx) error {
