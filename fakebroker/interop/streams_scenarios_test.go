@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -57,6 +58,10 @@ func TestStreamScenarios(t *testing.T) {
 		"a late result":            scene.lateResult,
 		"a large record":           scene.largeRecord,
 		"a refused result":         scene.refusedResult,
+		"a quiet table":            scene.quietTable,
+		"a producer of sarama":     scene.saramaBegins,
+		"a Repartition in a Merge": scene.repartitionInMerge,
+		"a redrive":                scene.redrive,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -488,4 +493,91 @@ func (s scene) refusedResult() {
 	s.send("in", producer.Record{Value: []byte("no key")}, textAt("old", "v", time.Now().Add(-2*time.Hour)))
 	s.runFor(s.app(func(_ *stream.App, in textStream) { in.To(s.topic("out")) }), 22)
 	require.ElementsMatch(s.t, []string{" no key", "old v"}, s.lines(s.t, "dead"))
+}
+
+func (s scene) quietTable() {
+	s.sendKeys(20)
+	s.runFor(s.app(func(_ *stream.App, in textStream) {
+		in.Table("rows").Expire(2 * time.Second).Changes().To(s.topic("out"))
+	}), 40)
+	require.Zero(s.t, s.rows(s.t, "rows"))
+}
+
+// sendAsSarama writes the keys from 0 on to "in", one at a time.
+func (s scene) sendAsSarama(keys int, pause time.Duration) {
+	p, err := producer.New(s.cl, producer.Linger(0), producer.Partitioner(partition.Sarama))
+	require.NoError(s.t, err)
+	for i := range keys {
+		_, err := p.Send(s.t.Context(), producer.Record{Topic: s.topic("in"), Key: fmt.Append(nil, i), Value: []byte("v")})
+		require.NoError(s.t, err)
+		time.Sleep(pause)
+	}
+	require.NoError(s.t, p.Shutdown(s.t.Context()))
+}
+
+func (s scene) saramaBegins() {
+	s.fill(s.t, func(send func(topic, key, value string, at time.Time)) {
+		for i := range 200 {
+			send("rows", fmt.Sprint(i), "row", time.Now().Add(-time.Minute))
+		}
+	})
+	join := func(repartition bool) *stream.App {
+		return s.app(func(app *stream.App, in textStream) {
+			if repartition {
+				in = in.Repartition("in")
+			}
+			stream.Join(in, stream.From[string, string](app, s.topic("rows")).Table("rows"),
+				func(_ string, row *string) (string, bool) { return fmt.Sprint(row != nil), true }).To(s.topic("out"))
+		})
+	}
+	first, sendOrders := join(false), sync.OnceFunc(func() { s.sendAsSarama(200, 50*time.Millisecond) })
+	require.ErrorContains(s.t, s.runUntil(first, func() bool {
+		if first.Ready() && len(first.Status()) == 4 {
+			sendOrders()
+		}
+		return false
+	}), "different partitioners")
+	s.runFor(join(true), 200)
+	joined := strings.Count(fmt.Sprint(s.lines(s.t, "out")), "true")
+	s.t.Logf("%d of 200 orders are joined", joined)
+	require.Greater(s.t, joined, 150) // how soon a sample ends depends on the machine; package stream has the exact bound
+}
+
+func (s scene) repartitionInMerge() {
+	build := func(repartition bool) *stream.App {
+		return s.app(func(_ *stream.App, in textStream) {
+			rekeyed := stream.KeyBy(in, "by-value", strings.ToLower)
+			if repartition {
+				in = in.Repartition("in")
+			}
+			stream.Fold(in.Merge(rekeyed), "counts", countOf).Changes().To(s.topic("out"))
+		})
+	}
+	key := []byte("k") // one key is too few for the check of partitioners
+	s.send("in", producer.Record{Key: key, Value: []byte("v")}.To((hash.Partition(key, 4)+1)%4))
+	s.runFor(build(false), 2)
+	s.requireRefusal(build(true), "away from their state")
+}
+
+func (s scene) redrive() {
+	build := func(bad string) *stream.App {
+		return s.app(func(_ *stream.App, in textStream) {
+			good := stream.Map(in, func(r textRecord, emit func(string)) error {
+				if r.Value == bad {
+					return consumer.Permanent(errors.New("a bug"))
+				}
+				emit(r.Value)
+				return nil
+			})
+			good.To(s.topic("out"))
+			stream.Window(good, "recent", stream.Windows{Size: time.Minute}, countOf)
+		})
+	}
+	now := time.Now()
+	s.send("in", textAt("k", "good", now), textAt("k", "late", now.Add(-time.Hour)), textAt("k", "fails", now))
+	s.runFor(build("fails"), 4)
+	_, err := consumer.Redrive(s.t.Context(), s.cl, s.topic("dead"))
+	require.NoError(s.t, err)
+	s.runFor(build(""), 5)
+	require.Equal(s.t, []string{"k good", "k late", "k fails"}, s.lines(s.t, "out"))
 }

@@ -9,8 +9,10 @@ import (
 // Expire makes t delete each row that has had no record for a while, and returns t. The next record of its key finds no
 // row, so Count and Fold begin again. Changes has a null, with the time at which the row expired.
 //
-// The time is event time: a row is deleted when a record with a value takes the table's partition past it. So a quiet
-// partition keeps its rows. A Join with t itself never finds a row that has expired by the time of its record.
+// The time is event time: a row is deleted when a record with a value takes the table's partition past it. While no
+// record comes, that time runs on with the clock, once the inputs of the table and of its joins are caught up. So choose
+// a longer time than any pause of a producer that then sends old records. A Join with t itself never finds a row that has
+// expired by the time of its record.
 //
 // Expire is for the tables of Table, Count and Fold. Tables that are made from them lose their rows with them. You may
 // add Expire to a table that has rows, change it, or remove it.

@@ -10,9 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/streamtest"
+	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
@@ -145,6 +147,157 @@ func TestARowWhoseExpiryFailsStaysForAnotherPeriod(t *testing.T) {
 		require.Equal(t, []string{"a=1@0", "b=2@12", "a=null@22", "b=null@22", "b=3@22"},
 			timeline[string](x, "out", begin))
 		require.Equal(t, []string{"1"}, valuesOf[string](x, "dead"))
+	})
+}
+
+func failures() (*stream.App, *stream.Table[string, int64]) {
+	app := stream.New("app")
+	return app, textsOf(app, "in").Count("failures").Expire(time.Minute)
+}
+
+// rowsLeft counts the rows of the keys of sendMany, on which Get and a view must agree.
+func (c *cluster) rowsLeft(table *stream.Table[string, int64]) (rows int) {
+	view, err := table.View(c.t.Context(), c.cl)
+	require.NoError(c.t, err)
+	defer view.Close()
+	for i := range 20 {
+		_, found, err := table.Get(c.t.Context(), fmt.Sprint("k", i))
+		require.NoError(c.t, err)
+		_, inView := view.Get(fmt.Sprint("k", i))
+		require.Equal(c.t, found, inView)
+		if found {
+			rows++
+		}
+	}
+	return rows
+}
+
+func TestRowsExpireWhileNoRecordComes(t *testing.T) {
+	for name, age := range map[string]time.Duration{"live": 0, "an import": 24 * time.Hour, "a fast clock": -5 * time.Second} {
+		for _, route := range []string{"direct", "repartitioned"} {
+			t.Run(name+"/"+route, func(t *testing.T) {
+				inCluster(t, 3, func(t *testing.T, c *cluster) {
+					app := stream.New("app")
+					in := textsOf(app, "in")
+					if route == "repartitioned" {
+						in = in.Repartition("again")
+					}
+					table := in.Count("failures").Expire(time.Minute)
+					c.run(app)
+					for i := range 20 {
+						c.sendAt("in", fmt.Sprint("k", i), "v", time.Now().Add(-age))
+					}
+					time.Sleep(58 * time.Second)
+					require.Equal(t, 20, c.rowsLeft(table))
+					time.Sleep(10 * time.Second)
+					require.Zero(t, c.rowsLeft(table))
+				})
+			})
+		}
+	}
+}
+
+func TestARestoreContinuesTheTimeOfAQuietTable(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.sendAt("in", "k0", "v", time.Now().Add(-24*time.Hour))
+		app, table := failures()
+		c.runFor(app, 30*time.Second)
+		c.run(app)
+		time.Sleep(25 * time.Second)
+		require.Equal(t, 1, c.rowsLeft(table))
+		time.Sleep(10 * time.Second)
+		require.Zero(t, c.rowsLeft(table))
+	})
+}
+
+// The import takes longer than Expire, and its times move more slowly than the clock.
+func TestASlowImportKeepsItsRows(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app, table := failures()
+		c.run(app)
+		begin, _ := yesterday()
+		for i := range 5 {
+			c.sendAt("in", fmt.Sprint("k", i), "v", begin.Add(time.Duration(i)*time.Second))
+			time.Sleep(30 * time.Second)
+		}
+		require.Equal(t, 5, c.rowsLeft(table))
+	})
+}
+
+// The table's input is caught up long before the stream's backlog is fetched.
+func TestTheClockExpiresNoRowThatABacklogOfAJoinNeeds(t *testing.T) {
+	for name, joined := range map[string]func(textTable) textTable{
+		"the table": func(rows textTable) textTable { return rows },
+		"a derived table": func(rows textTable) textTable {
+			return stream.MapTable(rows, "copy", func(_, v string) (string, bool) { return v, true })
+		},
+		"after a repartition": func(rows textTable) textTable { return rows.Changes().Repartition("again").Table("copy") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			app := stream.New("app")
+			rows := textsOf(app, "rows").Table("rows").Expire(time.Minute)
+			rows.Changes().To("changes")
+			stream.Join(textsOf(app, "in"), joined(rows), inner).To("out")
+			r := newRig(t, app, nil, faults{}, 0)
+			work := func() {
+				for range 200 {
+					r.now += 100
+					r.tasks[0].iterate()
+				}
+			}
+			begin := r.now
+			r.send("rows", []byte("k"), []byte("row"), begin)
+			work()
+			for i := range int64(1000) {
+				r.send("in", []byte("k"), []byte("v"), begin+30_000+i)
+			}
+
+			r.now += 2 * time.Hour.Milliseconds()
+			r.tasks[0].takeOver()
+			r.fetch = 4
+			work()
+			require.Equal(t, 1000, len(r.read("out", 0)))
+			require.Len(t, r.read("changes", 0), 2, "the row expires after the backlog")
+		})
+	}
+}
+
+// The table has one row, with the time 5000. The first step is at 1,001,000, and a watermark takes one more step.
+func TestTheCommitOfATableSaysWhenItsRowsExpire(t *testing.T) {
+	for commit, due := range map[string]int64{
+		"1 failures=table,5000,5000,950000": 1_016_000,
+		"1 failures=table,5000,5000":        1_062_000, // of v0.9.0
+		"1 failures=table":                  1_062_000, // before Expire was added
+	} {
+		app, table := failures()
+		table.Changes().To("out")
+		r := newRig(t, app, nil, faults{}, 0)
+		r.append(consumer.Record{Topic: "app-failures-changelog", Key: []byte("k"), Value: appendNumbers(nil, 1),
+			Timestamp: time.UnixMilli(5000)})
+		r.tasks[0].committed[client.TopicPartition{Topic: "app-tasks"}] = groupmember.Offset{Metadata: commit}
+		for len(r.read("out", 0)) == 0 && r.now < 2_000_000 {
+			r.now += 1000
+			r.tasks[0].iterate()
+		}
+		require.Equal(t, due, r.now, commit)
+	}
+}
+
+func TestAnExpiryThatFailsAfterALongStopHasOneDeadLetter(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app := describe(func(in textStream) {
+			stream.Map(in.Table("rows").Expire(time.Minute).Changes(), func(r text, _ func(string)) error {
+				if r.Null {
+					return consumer.Permanent(errors.New("bad"))
+				}
+				return nil
+			})
+		}, stream.DeadLetter("dead"))
+		c.send("in", "k", "v")
+		c.runFor(app, time.Second)
+		time.Sleep(5 * time.Minute)
+		c.runFor(app, 30*time.Second)
+		require.Equal(t, []string{"k=v"}, c.lines("dead"))
 	})
 }
 

@@ -142,6 +142,21 @@ func TestInputsWithTheSameOtherPartitionerAreFine(t *testing.T) {
 	})
 }
 
+func TestFirstRecordsWithTheSameOtherPartitionerRaiseNoAlarm(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.run(lookUp(nil))
+		for i := range 50 {
+			for _, topic := range []string{"rows", "in"} {
+				time.Sleep(100 * ms)
+				r := keyed(topic, fmt.Sprint("k", i), "row")
+				c.submit(r.To(int32(crc32.ChecksumIEEE(r.Key) % 3)))
+			}
+		}
+		c.requireJoined(50)
+		require.Empty(t, c.warnings())
+	})
+}
+
 func TestAChangeThatWouldStrandStateIsRefused(t *testing.T) {
 	build := func(f func(in *stream.Stream[string, string])) *stream.App {
 		app := stream.New("app")

@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/hooks"
@@ -499,6 +501,38 @@ func TestARowThatKeepsGrowingIsOneWarning(t *testing.T) {
 		require.Len(t, c.warnings(), 2)
 		for _, store := range []string{"list", "collected"} {
 			require.Regexp(t, "a row keeps growing.* store="+store+` bytes=\d{5} `, strings.Join(c.warnings(), "\n"))
+		}
+	})
+}
+
+func TestARedriveSendsOnlyFailedRecordsBack(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		build := func(bad string) *stream.App {
+			return describe(func(in textStream) {
+				good := stream.Map(in, func(r text, emit func(string)) error {
+					if r.Value == bad {
+						return consumer.Permanent(errors.New("a bug"))
+					}
+					emit(r.Value)
+					return nil
+				})
+				good.To("out")
+				stream.Window(good, "recent", stream.Windows{Size: time.Minute}, one)
+			}, stream.DeadLetter("dead"))
+		}
+		c.send("in", "k", "good")
+		c.send("in", "k", "fails")
+		c.send("in", nil, "keyless")
+		c.sendAt("in", "k", "late", time.Now().Add(-time.Hour))
+		c.runFor(build("fails"), 2*time.Second)
+
+		result, err := consumer.Redrive(t.Context(), c.cl, "dead")
+		require.NoError(t, err)
+		c.runFor(build(""), 2*time.Second)
+		require.Equal(t, []string{"=keyless", "k=fails", "k=good", "k=late"}, c.lines("out"))
+		require.Equal(t, 2, result.Skipped)
+		for _, r := range c.read("dead")[1:] {
+			require.Contains(t, string(r.Headers.Get(consumer.HeaderDeadMessage)), `it is from the topic "in"`)
 		}
 	})
 }

@@ -429,9 +429,9 @@ func TestEachRecordCountsOnceWhileSortingIsTurnedOnAndOff(t *testing.T) {
 			x := newTrial(t, seed, f, "tumbling", "sessions", "loop", "join of streams")
 			x.mayBeUnsorted = true
 			for range 30 {
-				x.unsorted = map[string]bool{}
-				for _, topic := range x.layout.Sorted() {
-					x.unsorted[topic] = x.chance(4)
+				x.layout.Plan.ArrivalOrder = x.chance(4)
+				for _, k := range x.tasks {
+					k.takeOver()
 				}
 				x.run(500)
 			}

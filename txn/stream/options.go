@@ -98,7 +98,8 @@ func MaxAhead(d time.Duration) Option {
 
 // DeadLetter names the dead-letter topic (DLQ) for records that cannot be decoded, fail with consumer.Permanent, reach
 // state without a key, or come too late for their window. Without it, late records are counted and logged, and the
-// others end Run. A record that is late or has no key still reaches the other branches of its stream.
+// others end Run. A record that is late or has no key still reaches the other branches of its stream. So its dead letter
+// names its topic only in the error's text, and consumer.Redrive skips it.
 //
 // A dead letter is the record as its stage has read it, from an input or a repartition topic. It is part of the
 // transaction, and has the headers of consumer.DeadLetter. A failed record has no other effect. For a timer or a window

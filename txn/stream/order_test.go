@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -223,6 +224,41 @@ func TestSortingBeginsAndEndsInARollingUpgrade(t *testing.T) {
 		}
 		require.Equal(t, c.log.Lines(tooLate), c.warnings(), "only records beside those that are not sorted miss their turn")
 	})
+}
+
+// The old version does not sort, and its tasks get no record. The new version's tasks need their marks all the same.
+func TestIdleTasksOfAVersionThatDoesNotSortHoldNoRecordUp(t *testing.T) {
+	for name, unsorted := range map[string]func(textTable){"ArrivalOrder": nil, "AnyOrder": func(t textTable) { t.AnyOrder() }} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 4, func(t *testing.T, c *cluster) {
+				build := func(isOld bool) *stream.App {
+					var opts []stream.Option
+					if isOld && unsorted == nil {
+						opts = append(opts, stream.ArrivalOrder())
+					}
+					return describe(func(in textStream) {
+						all := stream.Fold(stream.KeyBy(in, "by-value", strings.ToLower), "all", concat)
+						if all.Changes().To("out"); isOld && unsorted != nil {
+							unsorted(all)
+						}
+					}, opts...)
+				}
+				c.run(build(true))
+				time.Sleep(2 * time.Second)
+				sorting := build(false)
+				c.run(sorting)
+				time.Sleep(40 * time.Second)
+				require.Len(t, sorting.Status(), 2)
+
+				for i := range 20 {
+					c.sendNumber(i, sorting.Status()[0].Task, time.Now())
+				}
+				time.Sleep(3 * time.Second)
+				require.Equal(t, 20, len(c.read("out")))
+				require.Empty(t, c.warnings())
+			})
+		})
+	}
 }
 
 func TestARepeatingTimerSpansTransactions(t *testing.T) {

@@ -141,11 +141,6 @@ func fillStores(r *rig) {
 	r.tasks[0].sendLetter(1)
 	r.sendRow("people", "ann", "Ann", 100)
 
-	r.sendRow("events", "k", "e1", 100)
-	r.sendRow("events", "k", "e2", 600)
-	r.sendRow("events", "k", "e3", 1200)
-	r.sendRow("events", "l", "e4", 1300)
-
 	r.sendRow("prices", "p", "1", -9000) // will be forgotten, like the delete of q
 	r.sendRow("prices", "q", "7", -9000)
 	r.sendRow("prices", "q", "", -8500)
@@ -167,6 +162,13 @@ func fillStores(r *rig) {
 
 	r.sendRow("orders", "deleted1", "", 300)
 	r.workBriefly()
+
+	// These come last, or the clock would expire their rows.
+	r.sendRow("events", "k", "e1", 100)
+	r.sendRow("events", "k", "e2", 600)
+	r.sendRow("events", "k", "e3", 1200)
+	r.sendRow("events", "l", "e4", 1300)
+	r.workForASecondOn("events")
 }
 
 // interruptForeignJoin leaves a cursor, and unread responses and requests of each kind.
@@ -417,7 +419,6 @@ func requireNotesAreUnderstood(k *rigTask) {
 	k.must(err)
 	_, described := last.Description()
 	require.True(k.t, described)
-	require.True(k.t, last.Sorts(sortedTopic))
 
 	unused, errs := k.layout.Plan.CheckStores(last.Stores, func(string) bool { return true })
 	require.Empty(k.t, unused)
@@ -481,7 +482,7 @@ func requireSortedSampleResults(r *rig) {
 		"slid": {"k -900..100 e1 @100", "k -400..600 e1e2 @600", "k 101..1101 e2 @600", "k 200..1200 e2e3 @1200",
 			"l 300..1300 e4 @1300", "k 500..1500 e2e3e5 @1500", "k 601..1601 e3e5 @1500", "k 1201..2201 e5 @1500"},
 		"expired": {"k e1 @100", "k e1e2 @600", "k e1e2e3 @1200", "l e4 @1300", "m e0 @-4500", "m null @-2500",
-			"k e1e2e3e5 @1500", "l null @3300", "k null @3500", "n e6 @9000"},
+			"k e1e2e3e5 @1500", "l null @3300", "k null @3500", "n e6 @9000", "n null @11000"},
 		"resumed": {"k 0..1000 e1e2 @600", "k 1000..2000 e3e5 @1500", "l 1000..2000 e4 @1300"},
 		"priced": {"p sale 2 @0", "r sale 8 @170", "p sale 3 @200", "r sale - @250", "p sale - @400",
 			"p sale 4 @600"},

@@ -378,3 +378,66 @@ func TestTheRefusalForExpiredOffsetsNamesThePriceOfEachChoice(t *testing.T) {
 		})
 	}
 }
+
+// The orders' topic is empty when the application starts, so only its first records show its partitioner.
+func TestTheAdviceForAnotherPartitionerComesBeforeManyWrongJoins(t *testing.T) {
+	for name, place := range map[string]partition.Partitioner{"librdkafka": partition.Librdkafka, "sarama": partition.Sarama} {
+		for _, partitions := range []int{3, 24} {
+			t.Run(fmt.Sprint(name, "/", partitions), func(t *testing.T) {
+				inCluster(t, partitions, func(t *testing.T, c *cluster) {
+					join := func(prepare func(textStream) textStream) *stream.App {
+						app := stream.New("app")
+						stream.Join(prepare(textsOf(app, "in")), textsOf(app, "rows").Table("rows"), inner).To("out")
+						return app
+					}
+					for i := range 200 {
+						c.sendAt("rows", fmt.Sprint("k", i), "row", time.Now())
+					}
+					first := c.run(join(func(in textStream) textStream { return in }))
+					time.Sleep(2 * time.Second)
+					for i := range 200 {
+						c.sendBy(place, partitions, "in", fmt.Sprint("k", i), "order", time.Now())
+						time.Sleep(100 * ms)
+					}
+					err := first.failure(t)
+					require.ErrorContains(t, err, `Call Repartition on the stream of "in"`)
+					c.runFor(join(func(in textStream) textStream { return in.Repartition("in") }), 10*time.Second)
+					require.GreaterOrEqual(t, len(c.read("out")), 198)
+					require.ErrorContains(t, err, "may be wrong. To replace them, also reset it with 'ottla streams reset app'")
+				})
+			})
+		}
+	}
+}
+
+func TestARepartitionBeforeAnyOperandOfMergeMustNotMoveRows(t *testing.T) {
+	merges := map[string]func(in, rekeyed textStream) textStream{
+		"first":  func(in, rekeyed textStream) textStream { return in.Merge(rekeyed) },
+		"second": func(in, rekeyed textStream) textStream { return rekeyed.Merge(in) },
+	}
+	for name, merge := range merges {
+		for isJava, place := range map[bool]partition.Partitioner{true: partition.Default, false: partition.Sarama} {
+			t.Run(fmt.Sprint(name, "/", isJava), func(t *testing.T) {
+				inCluster(t, 3, func(t *testing.T, c *cluster) {
+					build := func(isAdvised bool) *stream.App {
+						return describe(func(in textStream) {
+							rekeyed := stream.KeyBy(in, "by-value", strings.ToLower)
+							if isAdvised {
+								in = in.Repartition("in")
+							}
+							merge(in, rekeyed).Count("counts")
+						})
+					}
+					// One key is too few for the check of partitioners. Sarama has it elsewhere than Java.
+					c.sendBy(place, 3, "in", "k1", "v", time.Now())
+					c.runFor(build(false), 2*time.Second)
+					if isJava {
+						c.runFor(build(true), 2*time.Second)
+					} else {
+						require.ErrorContains(t, c.run(build(true)).failure(t), "keys away from their state. Reset")
+					}
+				})
+			})
+		}
+	}
+}

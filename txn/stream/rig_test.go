@@ -30,11 +30,10 @@ type rig struct {
 	tasks []*rigTask
 	rand  *rand.Rand
 	faults
-	late     int64
-	seeks    int                           // of inputs that sort
-	fetched  int                           // records
-	unsorted map[string]bool               // see machine.Task.Unsorted
-	dropped  func(r *consumer.Record) bool // records that are not written; may be nil
+	late    int64
+	seeks   int                           // of inputs that sort
+	fetched int                           // records
+	dropped func(r *consumer.Record) bool // records that are not written; may be nil
 }
 
 // faults says how a rig disturbs its tasks. A number n is a chance of one in n, and zero is never.
@@ -224,7 +223,7 @@ func (k *rigTask) iterate() {
 
 func (k *rigTask) step() (more, aborts bool) {
 	for i := range k.core.StageTasks {
-		k.steps, k.core.Unsorted = 0, k.unsorted
+		k.steps = 0
 		at := (k.first + i) % len(k.core.StageTasks)
 		more, failure := k.core.StageTasks[at].Step(k.now)
 		if failure != nil && !failure.Diverted && !failure.Postponed {

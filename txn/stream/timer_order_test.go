@@ -44,16 +44,21 @@ func mixedInWindows(s ids, name string, idle time.Duration) ids {
 	})
 }
 
+func expiring(s ids) *stream.Table[int64, int64] {
+	return stream.Fold(s, "expiring", mixInto).Expire(1230 * ms)
+}
+
 func expiries(s ids) ids {
-	changes := stream.Fold(s, "expiring", mixInto).Expire(1230 * ms).Changes()
-	return stream.Map(changes, func(r stream.Record[int64, int64], emit func(int64)) error {
+	return stream.Map(expiring(s).Changes(), func(r stream.Record[int64, int64], emit func(int64)) error {
 		emit(r.Value)
 		return nil
 	})
 }
 
-func lookedUp(s, rows ids) ids {
-	return stream.Join(s, rows.Table("rows"), func(v int64, row *int64) (int64, bool) {
+func lookedUp(s, rows ids) ids { return lookedUpIn(s, rows.Table("rows")) }
+
+func lookedUpIn(s ids, rows *stream.Table[int64, int64]) ids {
+	return stream.Join(s, rows, func(v int64, row *int64) (int64, bool) {
 		if row != nil {
 			v = mixInto(v, *row)
 		}
@@ -63,7 +68,8 @@ func lookedUp(s, rows ids) ids {
 
 func inOneGroup(s ids) ids { return stream.KeyBy(s, "group", func(int64) int64 { return 0 }) }
 
-// Where the results of timers meet other records or timers, they pass a repartition first, as the manual advises.
+// Where the results of timers meet other records or timers, they pass a repartition first, as the manual advises. A join
+// looks up the table with Expire itself.
 var graphsWithTimers = map[string]func(a, b ids) ids{
 	"Delay before a join":  func(a, b ids) ids { return lookedUp(delayed(a, "d", 1510*ms).Repartition("r"), b) },
 	"Delay before a table": func(a, b ids) ids { return lookedUp(a, delayed(b, "d", 1510*ms).Repartition("r")) },
@@ -90,7 +96,8 @@ var graphsWithTimers = map[string]func(a, b ids) ids{
 	},
 	"windows before a table":   func(a, b ids) ids { return lookedUp(a, mixedInWindows(b, "w", 0)) },
 	"idle windows after Delay": func(a, _ ids) ids { return mixedInWindows(delayed(a, "d", 7510*ms), "w", 730*ms) },
-	"Expire before a table":    func(a, b ids) ids { return lookedUp(a, expiries(b)) },
+	"Expire":                   func(a, _ ids) ids { return expiries(a) },
+	"Expire before a join":     func(a, b ids) ids { return lookedUpIn(a, expiring(b)) },
 }
 
 // resultsOfTimers writes half a minute of records, and returns the results. No task runs before the time start.

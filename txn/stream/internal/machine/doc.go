@@ -50,9 +50,9 @@
 //     (turn.go), and with marks that promise the lowest time of a block of records (block.go).
 //  5. Fire (schedule.go). An operator with windows or timers has a [Clock], its event time, which follows its records up
 //     to the limit and the hold. With Grace it also waits for the queued records of windows and joins (windows.go). A
-//     [Schedule] fires the rows that are due by it, before the next record. Timers and idle windows also fire once the
-//     inputs are caught up at their time. If the timers before a record do not fit into the transaction, the record is
-//     postponed (postponement.go).
+//     [Schedule] fires the rows that are due by it, before the next record. Timers, old rows and idle windows also fire
+//     once the inputs are caught up at their time. If the timers before a record do not fit into the transaction, the
+//     record is postponed (postponement.go).
 //  6. Wait (needs.go). [Task.Plan] collects what is wanted. The driver then requests watermarks, and the task's marks
 //     request marks from the other tasks. An idle application therefore writes nothing.
 //  7. Commit (task.go). The driver commits the results, the changed rows and [Task.Offsets], and calls
@@ -97,7 +97,7 @@
 //	contents.go        a new version changes what passes a repartition
 //	keys.go            which topic decides where the key of a store's row goes, to check partitioners
 //	starts.go          which inputs are new, and so begin at StartAt
-//	mixed_versions.go  tasks of other versions share the group, and sort less
+//	mixed_versions.go  tasks of other versions share the group
 //	takeover.go        the offsets are those of Kafka Streams
 //
 // # Invariants

@@ -2,7 +2,13 @@ package machine
 
 // Expiry deletes the rows of a table that have reached its MaxAge. They are in the index by their own times, so it
 // needs no changelog. A nil Expiry does nothing.
-type Expiry struct{ schedule *Schedule }
+//
+// While no record comes, the table's time runs on with the clock. The clock itself would not do: an import of old
+// records would lose its rows at once.
+type Expiry struct {
+	schedule *Schedule
+	lag      int64 // how far the table's time was behind the clock at its last record; -1 if unknown
+}
 
 // Expiry schedules the deletion of a store's old rows. It returns nil if the store has no MaxAge.
 // expire deletes a row, unless it fails.
@@ -10,22 +16,44 @@ func (st *StageTask) Expiry(n *Node, s *Store, expire func(key []byte, at int64)
 	if s.MaxAge == 0 {
 		return nil
 	}
-	table, clock := st.Table(s), st.Clock(n)
-	st.Keep(s, &clock.Seen, &clock.Now)
-	return &Expiry{st.Schedule(Schedule{Node: n, Table: table, Clock: clock, Delay: s.MaxAge,
+	table, clock, e := st.Table(s), st.Clock(n), &Expiry{lag: -1}
+	st.Keep(s, &clock.Seen, &clock.Now, &e.lag)
+	e.schedule = st.Schedule(Schedule{Node: n, Table: table, Clock: clock, Delay: s.MaxAge, Timers: true, expiry: e,
 		Fire: func(key []byte, time int64) { expire(key, time+s.MaxAge) },
 		// The operators after the table still have the row. So it stays, and expires again later.
 		Skip: func(key []byte, time int64) {
 			value, _ := table.Get(key)
-			table.Put(key, append([]byte{}, value...), max(time+s.MaxAge, clock.Seen))
-		}})}
+			table.Put(key, append([]byte{}, value...), max(time+s.MaxAge, clock.Seen, st.Now()-e.knownLag()))
+		}})
+	return e
 }
 
 // Before deletes the rows that have expired by the time of a record, before that is processed.
 func (e *Expiry) Before(key []byte, time int64) {
-	if e != nil {
-		e.schedule.FireBefore(key, e.schedule.Clock.Observe(time))
+	if e == nil {
+		return
 	}
+	c := e.schedule.Clock
+	countsAs := c.Observe(time)
+	lag := c.stageTask.Now() - c.Seen
+	if time > c.Seen { // it is from a fast clock, and so no old record that would need the rows for longer
+		lag = min(lag, e.lag)
+	}
+	e.lag = max(lag, 0)
+	e.schedule.FireBefore(key, countsAs)
+}
+
+// knownLag takes rows without a lag as having just come. Those are from before Expire was added, or of an earlier release.
+func (e *Expiry) knownLag() int64 {
+	s := e.schedule
+	if now := s.Clock.stageTask.Now(); e.lag < 0 && now > 0 && s.next() != never { // now is 0 before the first step
+		reached := s.Clock.Seen
+		if reached < 0 {
+			reached = s.Table.Newest()
+		}
+		e.lag = max(now-reached, 0)
+	}
+	return e.lag
 }
 
 // Expired reports whether a row with the time since has expired by now.

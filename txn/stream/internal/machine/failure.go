@@ -233,8 +233,19 @@ func (st *StageTask) Late(n *Node, time, now int64) {
 	st.task.Counts.Late++
 	st.task.Counts.LastLate = err
 	if !st.current.sent && st.task.layout.Plan.DeadLetter != "" {
-		st.deadLetter(st.current.record(), 1, err)
+		st.dropLetter(err)
 	}
+}
+
+// dropLetter writes the dead letter of a record that the other branches still get. Only the error names its topic, so
+// that Redrive does not give it to them again.
+func (st *StageTask) dropLetter(err error) {
+	r := st.current.record()
+	if r.Topic != "" {
+		err = fmt.Errorf("%w (it is from the topic %q)", err, r.Topic)
+		r.Topic = ""
+	}
+	st.deadLetter(r, 1, err)
 }
 
 // NoKey handles a record that a table cannot take, because its key is null. With a dead letter it still reaches the
@@ -249,7 +260,7 @@ func (st *StageTask) NoKey(t *Table) {
 	case !st.current.sent:
 		st.task.Counts.Failed++
 		st.task.Counts.LastFailure = err
-		st.deadLetter(st.current.record(), 1, err)
+		st.dropLetter(err)
 	}
 }
 

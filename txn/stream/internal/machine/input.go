@@ -53,6 +53,8 @@ type Input struct {
 	wanted int64      // the earliest time at which the task needs the input to be caught up, or never
 	stuck  standstill // since when it has been wanted without progress, for a warning
 
+	requested int64 // without marks: the time that a task of another version waits for, or 0; see Shuffle.respond
+
 	// Process.
 
 	next     *order.Entry // the head: an entry of queues, or that of front; nil if there is none

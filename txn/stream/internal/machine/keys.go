@@ -1,6 +1,10 @@
 package machine
 
-import "github.com/ottla-kafka/ottla/txn/stream/internal/format"
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
+)
 
 // Keys is the format of the keys of a topic, for the checks that have no types.
 type Keys = *format.Format
@@ -14,20 +18,22 @@ type Route struct {
 	Feed  *Feed // a repartition topic, if any leads to the store
 }
 
-// Routes returns a route for each store whose rows belong to a key.
+// Routes returns the routes of each store whose rows belong to a key. It has one for each repartition, because any of
+// them may be new.
 func (p *Plan) Routes() (list []Route) {
 	for _, n := range p.nodes {
 		if !n.Keyed || len(n.Stores) == 0 {
 			continue
 		}
-		route := Route{n.Stores[0], p.feeds[n.ID][0]}
-		for _, f := range route.Feed.joined {
-			if f.Writer != nil {
-				route.Feed = f
-			}
+		first := p.feeds[n.ID][0]
+		feeds := slices.DeleteFunc(slices.Clone(first.joined), func(f *Feed) bool { return f.Writer == nil })
+		if len(feeds) == 0 {
+			feeds = []*Feed{first}
 		}
-		for _, route.Store = range n.Stores {
-			list = append(list, route)
+		for _, f := range feeds {
+			for _, s := range n.Stores {
+				list = append(list, Route{s, f})
+			}
 		}
 	}
 	return list

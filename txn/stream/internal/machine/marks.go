@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -109,10 +110,11 @@ type marks struct {
 
 // readMark notes a mark. It returns false if that cannot be decoded, and so must fail as a record.
 func (in *Input) readMark(r *consumer.Record) bool {
-	if in.marks == nil { // another version of the application needed it
+	m, err := decodeMark(r.Value, in.writers())
+	if in.marks == nil { // it is of another version of the application
+		in.requested = cmp.Or(in.requested, m.wanted)
 		return true
 	}
-	m, err := decodeMark(r.Value, in.writers())
 	if err != nil {
 		return false
 	}

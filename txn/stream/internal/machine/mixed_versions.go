@@ -2,9 +2,8 @@ package machine
 
 import "slices"
 
-// Tasks of earlier releases may share the group, or take a task over. The first release does not sort, and the next one
-// keeps the order of each writer. Each refuses a commit that it could not continue, so a task makes none while one of
-// them is there. The notes of the last commits say who is; see run/mixed_versions.go.
+// Tasks of other versions may share the group, or take a task over. Earlier releases sort a topic only while the notes
+// of all tasks say so, and each release refuses a commit that it could not continue.
 
 // Sorted returns the repartition topics that this program sorts. The tasks topic is among them if a record may overtake
 // another of its writer, in any topic.
@@ -19,17 +18,6 @@ func (l *Layout) Sorted() (topics []string) {
 		topics = append(topics, l.Plan.TasksTopic())
 	}
 	return topics
-}
-
-// Sorts reports whether a topic is Sorted in the program that has made the commit.
-func (m Metadata) Sorts(topic string) bool { return len(m.notes[turnNote+topic]) > 0 }
-
-// sorts reports whether the records of a repartition topic are sorted now.
-func (t *Task) sorts(f *Feed) bool { return t.layout.sorts(f) && !t.Unsorted[f.Topic] }
-
-// overtakes reports whether a record may now go before an earlier one of its writer.
-func (t *Task) overtakes() bool {
-	return !t.layout.Plan.ArrivalOrder && (len(t.Unsorted) == 0 || !t.Unsorted[t.layout.Plan.TasksTopic()])
 }
 
 // metadataVersion returns the lowest version of the task's metadata whose readers can continue its offsets.

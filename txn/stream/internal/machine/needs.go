@@ -92,9 +92,14 @@ func (st *StageTask) want(now int64) {
 			s.inputs.want(1) // any mark will do
 		}
 	}
+	for _, s := range st.markless {
+		if s.reader.requested > 0 {
+			s.inputs.want(s.reader.requested)
+		}
+	}
 	for _, s := range st.schedules {
 		if delay, ok := s.wallDelay(); ok && s.next() != never {
-			s.Clock.inputs.want(s.next() + delay)
+			s.wallInputs().want(s.next() + delay)
 		}
 	}
 	for _, in := range st.inputs {
@@ -163,8 +168,7 @@ func (t *Task) Problems(now int64) (list []Problem) {
 				return in.lastFetchedAt > now-quietAfter || in.readAt < now-quietAfter
 			}
 			_, wall := s.wallDelay()
-			exempt := wall || s.Silent || s.Table.store.MaxAge > 0
-			if exempt || s.next()+s.Delay > now-quietAfter || slices.ContainsFunc(s.Clock.inputs, active) {
+			if wall || s.Silent || s.next()+s.Delay > now-quietAfter || slices.ContainsFunc(s.Clock.inputs, active) {
 				continue
 			}
 			list = append(list, Problem{Kind: s.Node.Label, Text: fmt.Sprintf("%s keeps results back, because no "+

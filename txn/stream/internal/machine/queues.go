@@ -81,7 +81,7 @@ func (st *StageTask) read(in *Input, merged bool) bool {
 	sorted := merged || st.task.layout.sortsAlone(in.feed)
 	// A program that does not sort writes no turn, and maybe no marks. Waiting for those would last for ever.
 	if in.feed.Writer != nil {
-		sorted = f.hasTurn && st.task.sorts(in.feed)
+		sorted = f.hasTurn && st.task.layout.sorts(in.feed)
 	}
 	bypasses := !sorted && !merged
 	// With EventTime, the place of a record is in its value. One that cannot be decoded has none, and fails at once.
@@ -158,7 +158,7 @@ func (st *StageTask) enqueue(in *Input) {
 	if in.hasNoPredecessor(&r.Record) {
 		e.Key = uint64(r.Offset)
 	}
-	if !st.task.overtakes() || (in.feed.keepsOrder && st.task.layout.Plan.Grace == 0) {
+	if plan := st.task.layout.Plan; plan.ArrivalOrder || (in.feed.keepsOrder && plan.Grace == 0) {
 		e.Key = 0
 	}
 

@@ -58,6 +58,8 @@ type Schedule struct {
 	// Letter completes the dead letter of a row whose Fire has failed. r has the record's key and the row's value. It may be nil.
 	Letter func(r *consumer.Record)
 
+	expiry *Expiry // nil unless it deletes old rows
+
 	key     []byte       // buffer for the key of the row that fires
 	items   int          // of Task.Items
 	reached int64        // StageTask.outermost when FireBefore was last called; zero if it never is
@@ -69,10 +71,23 @@ type Schedule struct {
 
 // wallDelay returns how long after its time a row is due by the wall clock.
 func (s *Schedule) wallDelay() (delay int64, ok bool) {
-	if s.Timers { // a record from before the timer may still come
-		return s.Delay + s.Clock.stageTask.grace(s.Clock.inputs), true
+	if !s.Timers {
+		return s.Delay + s.Idle, s.Idle > 0
 	}
-	return s.Delay + s.Idle, s.Idle > 0
+	delay = s.Delay + s.Clock.stageTask.grace(s.wallInputs()) // a record from before the timer may still come
+	if s.expiry != nil {
+		delay += s.expiry.knownLag()
+	}
+	return delay, true
+}
+
+// wallInputs returns the inputs that must be caught up before the wall clock makes a row due. A table waits for all of
+// its stage, because the backlog of a join still needs its rows. A later stage sorts the deletes among its records.
+func (s *Schedule) wallInputs() inputs {
+	if s.expiry != nil {
+		return s.Clock.stageTask.inputs
+	}
+	return s.Clock.inputs
 }
 
 // idleTime returns the event time that Idle gives, or -1.
@@ -100,7 +115,7 @@ func (s *Schedule) fireDue(stop func() bool) bool {
 		// On a quiet input no record moves the time. The clock itself would not do: a backlog may cancel the row.
 		idleTime := s.idleTime()
 		if delay, ok := s.wallDelay(); s.Timers {
-			upTo = max(upTo, c.inputs.caughtUp()-delay)
+			upTo = max(upTo, s.wallInputs().caughtUp()-delay)
 		} else if ok {
 			idleTime = min(idleTime, c.due()-1)
 			upTo = max(upTo, idleTime-s.Delay)

@@ -36,7 +36,7 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 		partition = hash.Partition(key, s.partitions)
 	}
 	headers = s.feed.Writer.Headers(headers)
-	if s.stageTask.task.sorts(s.feed) {
+	if s.stageTask.task.layout.sorts(s.feed) {
 		s.buf = s.stageTask.appendTurn(s.buf[:0], s.feed, at, min(at, s.floor()))
 		s.headers = append(append(s.headers[:0], headers...), producer.Header{Key: turnHeader, Value: s.buf})
 		headers = s.headers
@@ -100,7 +100,7 @@ func (s *Shuffle) nextMark(now int64) int64 {
 // this one had the time of the last fetch.
 func (s *Shuffle) freshen(now int64) {
 	at := s.nextMark(now)
-	if at == never || s.reader == nil || !s.stageTask.task.sorts(s.feed) {
+	if at == never || s.reader == nil || !s.stageTask.task.layout.sorts(s.feed) {
 		return
 	}
 	for _, in := range s.inputs {
@@ -131,10 +131,25 @@ func (s *Shuffle) mark(now int64) {
 		}
 	}
 
+	s.writeMark(m)
+	s.unmarked = false
+	s.markedAt, s.markedDue = now, due
+}
+
+// respond writes a requested mark, although this program needs none. Otherwise the tasks of a version that has begun to
+// sort the topic would wait until its deploy is finished.
+func (s *Shuffle) respond(now int64) {
+	m := mark{task: s.stageTask.task.Number}
+	m.Time, m.CaughtUp = -1, min(s.inputs.caughtUp(), now)
+	if at := s.reader.requested; at > 0 && at <= m.CaughtUp {
+		s.reader.requested = 0
+		s.writeMark(m)
+	}
+}
+
+func (s *Shuffle) writeMark(m mark) {
 	r := m.record(s.feed.Topic)
 	for partition := range s.partitions {
 		s.stageTask.Write(r.To(partition))
 	}
-	s.unmarked = false
-	s.markedAt, s.markedDue = now, due
 }

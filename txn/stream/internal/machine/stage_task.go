@@ -13,6 +13,7 @@ type StageTask struct {
 	inputs    inputs
 	schedules []*Schedule // upstream ones first
 	shuffles  []*Shuffle  // those that send marks
+	markless  []*Shuffle  // the others, if the task reads their topics
 	built     map[any]any // the operators; see Once
 	ordered   bool        // an input waits for older records of the others
 
@@ -178,6 +179,9 @@ func (st *StageTask) work(now int64) (more bool) {
 		if more || !st.take(now) {
 			for _, s := range st.shuffles {
 				s.mark(now)
+			}
+			for _, s := range st.markless {
+				s.respond(now)
 			}
 			return more
 		}

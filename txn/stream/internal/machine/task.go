@@ -41,8 +41,6 @@ type Task struct {
 	Responds bool
 	// Items is how many records and due rows the open transaction has, without those that others have caused.
 	Items int
-	// Unsorted are those of Layout.Sorted that the owner of some task does not sort. The driver sets it.
-	Unsorted map[string]bool
 
 	layout   *Layout
 	state    *State
@@ -159,13 +157,19 @@ func (t *Task) newInput(tp client.TopicPartition, f *Feed, committed Offsets) (*
 func (t *Task) connectShuffles() {
 	plan := t.layout.Plan
 	for _, f := range plan.Inputs {
-		if !t.layout.marked(f) {
+		if f.Writer == nil {
 			continue
 		}
 		st := t.StageTasks[slices.Index(plan.Stages, plan.writerOf(f))]
 		s := st.Shuffle(f.Writer)
 		if i := slices.IndexFunc(t.Inputs, func(in *Input) bool { return in.feed == f }); i >= 0 {
 			s.reader = t.Inputs[i]
+		}
+		if !t.layout.marked(f) {
+			if s.reader != nil {
+				st.markless = append(st.markless, s)
+			}
+			continue
 		}
 		// A mark has one time for all inputs. Those may be partitions of one topic, if it has more than there are tasks.
 		st.ordered = st.ordered || len(s.inputs) > 1

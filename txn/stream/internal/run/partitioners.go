@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/bits"
+	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
@@ -20,21 +23,16 @@ const sampledPartitions, sampledRecords = 4, 100
 // sample has the partition of some keys of a topic.
 type sample map[string]int32
 
-// newest calls f for about the last records of the first partitions of a topic. It may find fewer: the workers report
-// errors. whole means that it has read each of them to its end.
-func newest(ctx context.Context, cl *client.Client, topic string, partitions int32, records int64,
+// newest calls f for about the last records of the first partitions that have any, up to most. It may find fewer: the
+// workers report errors. whole means that it has read each of them to its end.
+func newest(ctx context.Context, cl *client.Client, topic string, partitions int32, most int, records int64,
 	f func(*consumer.Record)) (whole bool, err error) {
-	list := partitionsOf(topic, partitions)
 	limited, cancel := context.WithTimeout(ctx, peekLimit)
 	defer cancel()
-	starts, _ := admin.New(cl).ListOffsets(limited, admin.Earliest, list...)
-	ends, _ := admin.New(cl).ListOffsets(limited, admin.LastStable, list...)
+	spans, _ := spansOf(limited, cl, admin.Earliest, partitionsOf(topic, partitions))
 	var from []consumer.Assignment
-	for n := range min(len(starts), len(ends)) {
-		if start, end := starts[n], ends[n]; start.Err == nil && end.Err == nil && start.Offset < end.Offset {
-			at := consumer.AtOffset(max(start.Offset, end.Offset-records))
-			from = append(from, consumer.Assignment{TopicPartition: end.TopicPartition, Start: at})
-		}
+	for _, s := range spans[:min(len(spans), most)] {
+		from = append(from, consumer.Assignment{TopicPartition: s.TopicPartition, Start: consumer.AtOffset(max(s.from, s.to-records))})
 	}
 
 	left := 2 * records * int64(len(from))
@@ -52,7 +50,7 @@ func newest(ctx context.Context, cl *client.Client, topic string, partitions int
 func sampleOf(ctx context.Context, cl *client.Client, f *machine.Feed, partitions int32,
 	format machine.Keys) (raw, respelled sample, err error) {
 	raw, respelled = sample{}, sample{}
-	_, err = newest(ctx, cl, f.Topic, min(partitions, sampledPartitions), sampledRecords, func(r *consumer.Record) {
+	_, err = newest(ctx, cl, f.Topic, partitions, sampledPartitions, sampledRecords, func(r *consumer.Record) {
 		raw[string(r.Key)] = r.Partition
 		if format == nil {
 			return
@@ -65,8 +63,9 @@ func sampleOf(ctx context.Context, cl *client.Client, f *machine.Feed, partition
 }
 
 // checkPartitioners fails if inputs that meet at state put a key into different partitions. sure is false while there
-// are too few keys to tell.
-func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error) {
+// are too few keys to tell. isEarly means that the first records are coming: they may be in any partition, and are too
+// few for a warning.
+func (i *instance) checkPartitioners(ctx context.Context, isEarly bool) (sure bool, err error) {
 	sure = true
 	for _, set := range i.layout.Plan.Joined() {
 		partitions := i.layout.Width(set[0])
@@ -74,10 +73,14 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 			continue
 		}
 		format := i.layout.Plan.KeysAt(set)
+		searched := partitions
+		if !isEarly { // a partition without a leader would delay the start
+			searched = min(partitions, sampledPartitions)
+		}
 		raw, respelled := map[string]sample{}, map[string]sample{}
 		for _, f := range set {
 			if f.Writer == nil && err == nil {
-				raw[f.Topic], respelled[f.Topic], err = sampleOf(ctx, i.cl, f, partitions, format)
+				raw[f.Topic], respelled[f.Topic], err = sampleOf(ctx, i.cl, f, searched, format)
 			}
 		}
 		if err != nil {
@@ -93,16 +96,48 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 		for _, samples := range compared {
 			v = comparePartitioners(set, samples, raw, partitions)
 			if v.err != nil {
-				return true, v.err
+				return true, fmt.Errorf("%w. Any results that the application has already written may be wrong. To replace "+
+					"them, also reset it with %s", v.err, i.layout.Plan.ResetCommand())
 			}
 			split = cmp.Or(split, v.split)
 		}
 		sure = sure && v.sure
-		if stray := cmp.Or(v.stray, split); stray != "" {
+		if stray := cmp.Or(v.stray, split); stray != "" && !isEarly {
 			i.warn(0, "a few keys of a joined topic are in the wrong partition, and miss their rows", "topic", stray)
 		}
 	}
+	if sure {
+		i.agree.Store(true)
+	}
 	return sure, nil
+}
+
+// firstRecords of an input are each checked by checkFirstKeys. Two misplaced keys among them end Run.
+const firstRecords = 8
+
+// checkFirstKeys compares the partitioners before an input's first records, and then each time that their number has
+// doubled, until they are known to agree. The inputs of a new application are often empty when it starts.
+func (w *worker) checkFirstKeys(records []consumer.Record) error {
+	if w.agree.Load() {
+		return nil
+	}
+	isDue := false
+	for tp, run := range byPartition(records) {
+		if slices.Contains(w.layout.Plan.Sources, tp.Topic) {
+			before := w.fetched[tp.Topic]
+			w.fetched[tp.Topic] += uint(len(run))
+			isDue = isDue || before < firstRecords || bits.Len(before) < bits.Len(w.fetched[tp.Topic])
+		}
+	}
+	if !isDue {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, time.Second)
+	defer cancel()
+	if sure, err := w.checkPartitioners(ctx, true); sure {
+		return err
+	}
+	return nil // the keys are too few, or the brokers slow; watch tries again
 }
 
 // misplaced counts the keys that are not in the partition that place gives them. It skips those that place does not
@@ -158,6 +193,7 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 		switch {
 		case placement.Systematic(wrong, of), wrong > 0 && samples[f.Topic].respells(raw[f.Topic]):
 			strays = f.Topic
+			v.sure = v.sure && of >= enough // two other partitioners may agree on the first keys
 			continue
 		case f.Writer != nil || of >= enough*(1+wrong):
 			follows = f.Topic

@@ -67,7 +67,9 @@ func (w *worker) poll(until int64) {
 
 	records, err := pollFor(w.ctx, w.consumer, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
 	w.fail(readError(w.consumer, err))
-	w.fail(w.checkPlacement(records)) // the worker then processes none of them, and commits its earlier work
+	// After these errors, the worker processes none of the records, and commits its earlier work.
+	w.fail(w.checkPlacement(records))
+	w.fail(w.checkFirstKeys(records))
 	now := clock()
 	for tp, run := range byPartition(records) {
 		w.inputs[tp].Add(run, now)

@@ -40,7 +40,7 @@ func checkRoutes(ctx context.Context, cl *client.Client, l *machine.Layout, foun
 		place := murmur2(partitions)
 		if removed && err == nil {
 			var keys sample
-			_, keys, err = sampleOf(ctx, cl, feed, partitions, format)
+			_, keys, err = sampleOf(ctx, cl, feed, min(partitions, sampledPartitions), format)
 			place = keys.place
 		}
 		wrong, of := 0, 0
@@ -69,7 +69,7 @@ func rowsOf(ctx context.Context, cl *client.Client, s *machine.Store, partitions
 		key       string
 	}
 	alive := map[row]bool{}
-	whole, err = newest(ctx, cl, s.Topic, partitions, sampledRows, func(r *consumer.Record) {
+	whole, err = newest(ctx, cl, s.Topic, partitions, int(partitions), sampledRows, func(r *consumer.Record) {
 		alive[row{r.Partition, string(r.Key)}] = r.Value != nil && len(r.Key) >= s.Suffix
 	})
 

@@ -41,10 +41,10 @@ type instance struct {
 	offsets  []admin.GroupOffset // of the group, before the workers have started
 	statuses *Statuses
 	restorer *restorer
-	joined   atomic.Bool                     // a worker has got an assignment, which may be empty
-	unsorted atomic.Pointer[map[string]bool] // see machine.Task.Unsorted
-	growing  sync.Map                        // the names of the stores about whose rows it has warned
+	joined   atomic.Bool // a worker has got an assignment, which may be empty
+	growing  sync.Map    // the names of the stores about whose rows it has warned
 
+	agree      atomic.Bool // the partitioners of joined inputs are known to agree
 	hadOffsets atomic.Bool // the group has had some since Run began; see checkGroupExists
 
 	differSince time.Time // see checkPeers; zero while all tasks have our description
@@ -100,7 +100,7 @@ func (i *instance) checkKeys(ctx context.Context) (sure bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	agree, err := i.checkPartitioners(ctx)
+	agree, err := i.checkPartitioners(ctx, false)
 	return sure && agree, err
 }
 
@@ -121,9 +121,6 @@ func (i *instance) run(ctx context.Context) error {
 	for _, text := range i.layout.Plan.ShortGraces() {
 		i.log.Warn("kafka streams: " + text)
 	}
-	if err := i.findSorters(ctx); err != nil {
-		return err
-	}
 
 	i.restorer, err = newRestorer(i)
 	if err != nil {
@@ -139,7 +136,6 @@ func (i *instance) run(ctx context.Context) error {
 	others.Go(func() { stop(i.restorer.run(restoring)) }) // ends after the workers
 	others.Go(func() { stop(i.watch(running, sampled)) }) // ends with running
 	others.Go(func() { stop(i.watchPartitions(running)) })
-	others.Go(func() { i.watchSorters(running) })
 	others.Go(func() { i.sweepDisk(running) })
 	if err := i.awaitWarm(running); err != nil {
 		stop(err)

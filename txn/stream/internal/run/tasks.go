@@ -123,7 +123,6 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 				w.fail(fmt.Errorf("task %d: %w", number, err))
 			default:
 				t.stop()
-				w.awaitSorters(t)
 				w.start(t)
 			}
 		})

@@ -39,6 +39,7 @@ type worker struct {
 	inputs     map[client.TopicPartition]*input
 	compacted  map[string]bool            // by topic; see isCompacted
 	placements map[string]placement.Watch // by topic; see checkPlacement
+	fetched    map[string]uint            // records by topic; see checkFirstKeys
 	first      int                        // the stage task that goes first in the next iteration
 
 	transaction
@@ -60,7 +61,7 @@ const (
 func work(ctx context.Context, i *instance, n int) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{},
-		compacted: map[string]bool{}, placements: map[string]placement.Watch{}}
+		compacted: map[string]bool{}, placements: map[string]placement.Watch{}, fetched: map[string]uint{}}
 	defer w.helpers.Wait()
 	defer end()
 	defer w.starters.Wait()               // even a short run must leave its start record
@@ -216,7 +217,6 @@ func (w *worker) step(now int64) (more bool) {
 			continue
 		}
 		st := t.core.StageTasks[at%stages]
-		t.core.Unsorted = *w.unsorted.Load()
 		w.watch(t, st)
 		more, failure := st.Step(now)
 		if failure != nil && !w.failed(t, failure) {

@@ -33,7 +33,8 @@ func main() {
 	app := stream.New(name)
 	add := func(t tally, _ string) tally { return tally{t.Records + 1} }
 	byValue := stream.KeyBy(stream.From[string, string](app, name+"-in"), "values", strings.ToLower)
-	stream.Fold(byValue, "totals", add).Changes().To(name + "-totals")
+	// The records are an hour old, so a version that compared their rows with the clock would delete them.
+	stream.Fold(byValue, "totals", add).Expire(30 * time.Minute).Changes().To(name + "-totals")
 	stream.Window(byValue, "minutes", stream.Windows{Size: time.Minute}, add).To(name + "-minutes")
 	go func() { // ends with the process
 		for !app.Ready() || len(app.Status()) == 0 {
