@@ -67,7 +67,9 @@ func (s *scanner) firstWords() (words [4]string) {
 }
 
 func isWordByte(c byte) bool {
-	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') || c == '_'
+	isLetter := 'a' <= c|0x20 && c|0x20 <= 'z'
+	isDigit := '0' <= c && c <= '9'
+	return isLetter || isDigit || c == '_'
 }
 
 // skipBlanks skips white space and comments.

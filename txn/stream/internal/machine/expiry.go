@@ -16,7 +16,8 @@ func (st *StageTask) Expiry(n *Node, s *Store, expire func(key []byte, at int64)
 	if s.MaxAge == 0 {
 		return nil
 	}
-	table, clock, e := st.Table(s), st.Clock(n), &Expiry{lag: -1}
+	table, clock := st.Table(s), st.Clock(n)
+	e := &Expiry{lag: -1}
 	st.Keep(s, &clock.Seen, &clock.Now, &e.lag)
 	e.schedule = st.Schedule(Schedule{Node: n, Table: table, Clock: clock, Delay: s.MaxAge, Timers: true, expiry: e,
 		Fire: func(key []byte, time int64) { expire(key, time+s.MaxAge) },

@@ -168,7 +168,8 @@ func (t *Task) Problems(now int64) (list []Problem) {
 				return in.lastFetchedAt > now-quietAfter || in.readAt < now-quietAfter
 			}
 			_, wall := s.wallDelay()
-			if wall || s.Silent || s.next()+s.Delay > now-quietAfter || slices.ContainsFunc(s.Clock.inputs, active) {
+			exempt := wall || s.Silent
+			if exempt || s.next()+s.Delay > now-quietAfter || slices.ContainsFunc(s.Clock.inputs, active) {
 				continue
 			}
 			list = append(list, Problem{Kind: s.Node.Label, Text: fmt.Sprintf("%s keeps results back, because no "+
