@@ -59,7 +59,7 @@ func (h *history) write(n int) {
 		}
 		fmt.Fprintf(&input, `{"key":%q,"value":%s,"timestamp":%d}`+"\n", key, value, h.clock)
 	}
-	h.must(input.String(), "produce source --input jsonl")
+	h.must(input.String(), "produce source --input jsonl --partitioner java")
 }
 
 func TestACopyOfACompactedTopicIsItsTable(t *testing.T) {

@@ -50,13 +50,18 @@ func refused(t *testing.T, stdin, format string, args ...any) string {
 
 func TestATombstoneReachesThePartitionOfItsRow(t *testing.T) {
 	inBubble(t, func(t *testing.T, v virtual) {
-		for name, by := range map[string]partition.Partitioner{"java": partition.Default, "rd": partition.Librdkafka, "sarama": partition.Sarama} {
+		for name, by := range map[string]partition.Partitioner{"java": partition.Default, "librdkafka": partition.Librdkafka, "sarama": partition.Sarama} {
 			for _, keys := range []int{1, 3, 10} {
 				topic := fmt.Sprint(name, keys)
 				rows, tombstones := rowsAndTombstones(by, keys)
 				v.must("", "topics create -c cleanup.policy=compact "+topic+":6")
 				v.must(rows, "produce --input jsonl "+topic)
-				v.must(tombstones, "produce --input jsonl "+topic)
+				command := "produce --input jsonl " + topic
+				if keys == 1 && name != "java" { // one key shows no partitioner
+					v.refuses(tombstones, command, "-p")
+					command += " --partitioner " + name
+				}
+				v.must(tombstones, command)
 				require.Len(t, v.places(topic), keys, topic)
 			}
 		}
@@ -103,15 +108,14 @@ func TestDumpsAndCopiesFollowTheKeysOfTheirTarget(t *testing.T) {
 	})
 }
 
-func TestNoCommandWritesARecordWithoutItsTopicsSchema(t *testing.T) {
+func TestNoNewRecordLacksItsTopicsSchema(t *testing.T) {
 	startBroker(t)
 	url := startRegistry(t)
-	line(t, "", "topics create cards open dead")
+	line(t, "", "topics create cards open")
 	registryCall(t, "POST", url+"/subjects/cards-value/versions",
 		`{"schema":"\"string\"","ruleSet":{"domainRules":[{"name":"hide","type":"ENCRYPT","mode":"WRITEREAD"}]}}`)
 	line(t, `"string"`, "registry register - -s open-value --type avro")
 	line(t, `"4111"`, "produce open --value-schema latest")
-	line(t, "4111", "produce dead -H __dlq.errors.topic=cards")
 
 	writes := map[string]string{
 		"produce cards":                              "4111",
@@ -121,7 +125,6 @@ func TestNoCommandWritesARecordWithoutItsTopicsSchema(t *testing.T) {
 		"produce cards --input jsonl --same-schemas": printed(t, "consume open -e -o jsonl --decode"),
 		"copy open cards --append":                   "",
 		"copy open cards --append --raw":             "",
-		"redrive dead --execute":                     "",
 	}
 	for command, stdin := range writes {
 		require.Regexp(t, `(?s)no schema of the subject cards-value.*--no-schema-check`, refused(t, stdin, "%s", command))
@@ -136,6 +139,34 @@ func TestNoCommandWritesARecordWithoutItsTopicsSchema(t *testing.T) {
 	line(t, `"string"`, "registry register - -s open-key --type avro")
 	require.Contains(t, refused(t, `ann:"1"`, "produce open -k : --value-schema latest"), "the key has no schema of the subject open-key")
 	line(t, `"ann":"1"`, "produce open -k : --value-schema latest --key-schema open-value") // both subjects have that schema
+}
+
+func TestRedriveSendsADeadLetterThatHasNoSchema(t *testing.T) {
+	startBroker(t)
+	startRegistry(t)
+	line(t, "", "topics create cards dead")
+	line(t, `"string"`, "registry register - -s cards-value --type avro")
+	line(t, "4111", "produce dead -H __dlq.errors.topic=cards")
+	line(t, "", "redrive dead --execute")
+	require.Equal(t, "4111\n", printed(t, "consume cards -e"))
+}
+
+func TestARegistryAloneChecksLines(t *testing.T) {
+	startBroker(t)
+	url := startRegistry(t)
+	line(t, "", "topics create sales plain")
+	line(t, totalFirst, "registry register - -s sales-value --type avro")
+	t.Setenv("SCHEMA_REGISTRY_URL", "")
+	require.Contains(t, refused(t, sale900, "produce sales -r %s", url), "--value-schema latest")
+	line(t, sale900, "produce plain -r %s", url)
+}
+
+func TestARefusedTombstoneSaysThatAnEncodedKeyDeletesNothing(t *testing.T) {
+	startBroker(t, fakebroker.Topic("users", 1))
+	startRegistry(t)
+	line(t, `"string"`, "registry register - -s users-key --type avro")
+	require.Regexp(t, `(?s)another key, and deletes nothing.*--no-schema-check`, refused(t, tombstone("ann"), "produce users --input jsonl"))
+	require.NotContains(t, refused(t, "ann:v", "produce users -k :"), "deletes nothing")
 }
 
 func TestARegistryThatIsDownStopsAWrite(t *testing.T) {
@@ -162,7 +193,7 @@ func TestADumpKeepsItsSchemaIDsInItsCluster(t *testing.T) {
 
 	dump := printed(t, "consume sales -e -o jsonl")
 	for _, topic := range []string{"sales", "bare"} {
-		require.Regexp(t, `(?s)the value has a schema id of another cluster.*--no-schema-check`,
+		require.Regexp(t, `(?s)the value seems to have a schema id of another cluster.*--no-schema-check`,
 			refused(t, dump, "produce %s --input jsonl %s", topic, at))
 	}
 	require.Empty(t, printed(t, "consume sales -e %s", at))

@@ -80,7 +80,7 @@ func TestRecordsGoThroughARegistry(t *testing.T) {
 	require.Equal(t, order+"\n\x00\x00\x00\x00\x63?\n\x00\x00\x00\x00\x01\xff\nplain\n", out, "bad records hide no others")
 	require.Regexp(t, `(?s)offset 1: .*schema 99.*offset 2: .*do not fit.*2 of the keys and values`, errs)
 	require.Contains(t, fails(t, cli.ExitFailed, "produce", "avro-copy", "--value-schema", "latest"), "avro-copy-value")
-	require.Contains(t, fails(t, cli.ExitUsage, "produce", "avro", "-r", url), "add --value-schema")
+	require.Contains(t, refused(t, order, "produce avro -r %s", url), "--value-schema")
 	require.Contains(t, fails(t, cli.ExitUsage, "produce", "avro", "--key-schema", "latest"), "lines have no key")
 }
 

@@ -1,11 +1,14 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"slices"
+	"strings"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
@@ -21,17 +24,19 @@ var (
 // Fit is the one check that a record fits the topic that it enters, in its partition and in its schemas. All commands
 // and pages that write records use it. It is for one goroutine.
 type Fit struct {
-	// Partitioner places keys as the topic's writers do. Give it to the producer.
+	// Partitioner places keys as the topic's writers do. Give it to the producer: it places all keys of a run.
 	Partitioner partition.Partitioner
 	// IsKnown says that the user or the topic's keys have chosen Partitioner.
 	IsKnown bool
 
-	source     Source
-	shape      partition.Topic
-	placeable  map[string]sighting // if not nil, only these keys have a known partition
-	hasUnread  bool                // the topic may have other keys too
-	key, value subjectCheck
-	warn       func(format string, args ...any)
+	source Source
+	shape  partition.Topic
+	rows   map[string][]int32 // the partitions in which the sample has a value of a key
+	// guess names Partitioner if the topic has keys that show no single one. Only then is isCompacted looked up.
+	guess                      string
+	isCompacted, warnedOfGuess bool
+	key, value                 subjectCheck
+	warn                       func(format string, args ...any)
 }
 
 // Origin says what a record keeps from the topic that it was read from.
@@ -42,7 +47,7 @@ type Origin struct {
 }
 
 // Fit returns the check for a topic. It sends no request. Without a registry, it checks no subject. warn gets the
-// checks that are left out for lack of a right.
+// checks that are left out for lack of a right, and a partitioner that is only a guess.
 func (s Source) Fit(topic string, partitions int, warn func(format string, args ...any)) *Fit {
 	return &Fit{Partitioner: partition.Default, source: s, warn: warn,
 		shape: partition.Topic{Name: topic, Partitions: int32(partitions)},
@@ -56,18 +61,27 @@ func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 	if f.shape.Partitions < 2 {
 		return ""
 	}
-	keys, rows, err := f.source.samplePlacement(ctx, f.shape)
-	f.Partitioner, f.IsKnown = keys.partitioner(rows), keys.Name() != ""
+	sample, err := f.source.sampleKeys(ctx, f.shape)
+	keys := sample.placement()
+	name = cmp.Or(keys.Name(), "java")
+	f.Partitioner, f.IsKnown = PartitionerNamed(name), keys.Name() != ""
+	f.rows = sample.rows()
 	switch {
 	case keys.showsOne():
-		return keys.Name()
-	case !keys.mayBeJavas():
-		f.placeable, f.hasUnread = map[string]sighting{}, keys.isPartial
-		maps.Copy(f.placeable, rows.seen)
+		return name
+	case !keys.fitsJava():
+		f.guess, f.isCompacted = name, f.lookUpCompaction(ctx)
 	case err != nil && ctx.Err() == nil:
 		f.warn("cannot read where topic %s has its keys, so new ones get Java's partitioner: %v", f.shape.Name, err)
 	}
 	return ""
+}
+
+// lookUpCompaction returns false if the user may not describe the topic's configs. A value then gets only the warning.
+func (f *Fit) lookUpCompaction(ctx context.Context) bool {
+	rows, _ := admin.New(f.source.Client).DescribeConfigs(ctx, admin.TopicConfigs(f.shape.Name))
+	policy, _ := rows[0].Get("cleanup.policy")
+	return strings.Contains(policy, "compact")
 }
 
 // Check returns an error if the topic's readers would misread a record. Other errors are those of the registry.
@@ -80,26 +94,39 @@ func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error 
 			return err
 		}
 	}
-	if err := f.checkSide(ctx, &f.key, r.Key, r.Headers, from.ForeignKey); err != nil {
+	err := f.checkSide(ctx, &f.key, r.Key, r.Headers, from.ForeignKey)
+	if errors.Is(err, ErrSchema) && r.Value == nil && !from.ForeignKey {
+		return fmt.Errorf("%w. If its row has this plain key, write the tombstone as it is: "+
+			"with a schema it has another key, and deletes nothing", err)
+	}
+	if err != nil {
 		return err
 	}
 	return f.checkSide(ctx, &f.value, r.Value, r.Headers, from.ForeignValue)
 }
 
-// checkPlaceable refuses a key that the topic may have in an unknown partition. A key that is certainly new only
-// causes a warning.
+// checkPlaceable refuses a tombstone that may miss its row. In a compacted topic whose partitioner is a guess, it also
+// refuses a value that would leave a sampled row in another partition. Other guesses cause one warning.
 func (f *Fit) checkPlaceable(r *producer.Record) error {
 	_, named := r.Partition()
-	_, seen := f.placeable[string(r.Key)]
-	isHashed := !named && len(r.Key) > 0
+	rows := f.rows[string(r.Key)]
+	if named || len(r.Key) == 0 || (rows == nil && f.guess == "") {
+		return nil
+	}
+
+	to := f.Partitioner.Partition(&f.shape, r.Key, r.Value)
+	elsewhere := slices.IndexFunc(rows, func(p int32) bool { return p != to })
 	switch {
-	case !isHashed || seen || f.placeable == nil:
-	case f.hasUnread:
-		return fmt.Errorf("%w: the first and last keys of topic %s do not include it, and show no single partitioner",
+	case elsewhere >= 0 && (r.Value == nil || f.isCompacted):
+		return fmt.Errorf("%w: topic %s has a value of it in partition %d, but this record would go to partition %d",
+			ErrUnplaced, f.shape.Name, rows[elsewhere], to)
+	case f.guess == "" || (rows != nil && elsewhere < 0):
+	case r.Value == nil:
+		return fmt.Errorf("%w: the keys of topic %s show no single partitioner, so a tombstone may miss its row",
 			ErrUnplaced, f.shape.Name)
-	case !f.IsKnown:
-		f.placeable = nil
-		f.warn("the keys of topic %s do not show their partitioner, so new keys get Java's", f.shape.Name)
+	case !f.warnedOfGuess:
+		f.warnedOfGuess = true
+		f.warn("the keys of topic %s show no single partitioner, so this write uses that of %s", f.shape.Name, f.guess)
 	}
 	return nil
 }
@@ -178,7 +205,7 @@ func (f *Fit) checkForeign(ctx context.Context, side schemajson.Side, data []byt
 	case isBareKey && side.LacksSchemas(ctx, f.source.Registry, f.shape.Name, headers):
 		return nil
 	case !isBareKey || f.key.exists:
-		return fmt.Errorf("%w: the %s has %s", ErrSchema, side, foreignID)
+		return fmt.Errorf("%w: the %s seems to have %s", ErrSchema, side, foreignID)
 	case schemajson.HasNumberSize(data) && data[2] != 0: // a time in milliseconds, say; few registries have 65,536 ids
 		return nil
 	}

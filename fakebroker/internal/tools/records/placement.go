@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -45,43 +46,36 @@ const (
 	sampleTimeout        = 5 * time.Second
 	// maxChance is how likely it may be that keys fit a partitioner by chance.
 	maxChance = 1e-4
-	// maxChanceOfAll applies instead if all keys of a topic fit: no other partitioner is a better guess then.
+	// maxChanceOfAll applies instead if all sampled keys fit: no other partitioner is a better guess then.
 	maxChanceOfAll = 1e-2
-	// minKeysOfGrown is how many keys must fit a topic that has grown. Each does by chance in at most three cases of four.
-	minKeysOfGrown = 32
 )
 
 // Placement finds the partitioner that has placed a topic's keys. Its zero value has seen no key.
 type Placement struct {
 	Partitions int32
 
-	seen map[string]sighting
+	seen map[placedKey]bool
 	hits [len(partitioners)]int // how many of those keys each one sends to their partitions
-
-	isPartial bool // the topic has records that were not read
-	pastEnds  bool // Add now gets records from the beginnings of partitions
 }
 
-// sighting says where a key was seen.
-type sighting struct {
-	partitions []int32 // in the order of reading
-	isRecent   bool    // the first is from the end of its partition
+// placedKey is a key in a partition. A key that is in two counts twice, so the order of reading does not matter.
+type placedKey struct {
+	key       string
+	partition int32
 }
 
 // Add takes a record of the topic.
 func (k *Placement) Add(r *consumer.Record) {
-	at, isOld := k.seen[string(r.Key)]
-	isFull := !isOld && len(k.seen) == maxSampledKeys
-	showsNothing := len(r.Key) == 0 || k.Partitions < 2 || slices.Contains(at.partitions, r.Partition)
-	if showsNothing || isFull {
+	at := placedKey{string(r.Key), r.Partition}
+	if len(r.Key) == 0 || k.Partitions < 2 || k.seen[at] || len(k.seen) == maxSampledKeys {
 		return
 	}
 	if k.seen == nil {
-		k.seen = map[string]sighting{}
+		k.seen = map[placedKey]bool{}
 	}
-	k.seen[string(r.Key)] = sighting{append(at.partitions, r.Partition), at.isRecent || !k.pastEnds}
+	k.seen[at] = true
 	for i := range partitioners {
-		if !isOld && k.partitionBy(i, r.Key) == r.Partition {
+		if k.partitionBy(i, r.Key) == r.Partition {
 			k.hits[i]++
 		}
 	}
@@ -98,7 +92,7 @@ func (k *Placement) best() int { return slices.Index(k.hits[:], slices.Max(k.hit
 // Name returns the name of the partitioner, or "" if the keys do not show it. Not all keys have to fit: some were
 // placed by hand, or before the topic got more partitions.
 func (k *Placement) Name() string {
-	if !k.isPartial && k.hits[k.best()] == len(k.seen) {
+	if k.hits[k.best()] == len(k.seen) {
 		return k.nameWithin(maxChanceOfAll)
 	}
 	return k.nameWithin(maxChance)
@@ -125,9 +119,9 @@ func (k *Placement) nameWithin(chance float64) string {
 // isMixed reports whether the keys that do not fit the best partitioner show a second one.
 func (k *Placement) isMixed() bool {
 	rest := Placement{Partitions: k.Partitions}
-	for key, at := range k.seen {
-		if k.partitionBy(k.best(), []byte(key)) != at.partitions[0] {
-			rest.Add(&consumer.Record{Key: []byte(key), Partition: at.partitions[0]})
+	for at := range k.seen {
+		if k.partitionBy(k.best(), []byte(at.key)) != at.partition {
+			rest.Add(&consumer.Record{Key: []byte(at.key), Partition: at.partition})
 		}
 	}
 	return rest.nameWithin(maxChance) != ""
@@ -136,71 +130,67 @@ func (k *Placement) isMixed() bool {
 // showsOne reports whether the keys show a partitioner, and no second one.
 func (k *Placement) showsOne() bool { return k.Name() != "" && !k.isMixed() }
 
-// mayBeJavas reports whether Java's partitioner explains all keys, if the topic may once have had fewer partitions.
-func (k *Placement) mayBeJavas() bool {
-	fitsAll := func(earlier *partition.Topic) bool {
-		for key, at := range k.seen {
-			p := at.partitions[0]
-			if p != k.partitionBy(0, []byte(key)) && p != partition.Default.Partition(earlier, []byte(key), nil) {
-				return false
-			}
-		}
-		return true
-	}
-	for n := range k.Partitions {
-		if fitsAll(&partition.Topic{Partitions: n + 1}) {
-			return true
-		}
-	}
-	return false
+// fitsJava reports whether Java's partitioner explains all keys, however few they are.
+func (k *Placement) fitsJava() bool { return k.hits[0] == len(k.seen) }
+
+// keySample is what the last and the first records of a topic's partitions show.
+type keySample struct {
+	values, all Placement // without and with the tombstones
+	newest      map[placedKey]sampledRecord
 }
 
-// partitioner keeps the keys of rows where they were seen. Others get the partitioner that Name names, or else Java's.
-func (k *Placement) partitioner(rows *Placement) partition.Partitioner {
-	if len(k.seen) >= minKeysOfGrown && k.mayBeJavas() { // if the topic has grown, its writers have left the old places
-		return partition.Default
-	}
-	usual, showsOne := 0, k.showsOne()
-	if k.Name() != "" {
-		usual = k.best()
-	}
-	kept := map[string]int32{}
-	for key, at := range rows.seen {
-		p := at.partitions[0]
-		// The topic's only writer has left this place if it is from before the topic grew, or was chosen by hand.
-		isLeft := showsOne && (!at.isRecent || !IsUsualPartition(&partition.Topic{Partitions: k.Partitions}, []byte(key), p))
-		if !isLeft && !slices.Contains(at.partitions, k.partitionBy(usual, []byte(key))) {
-			kept[key] = p
-		}
-	}
-	if len(kept) == 0 {
-		return partitioners[usual].Partitioner
-	}
-	return partition.Func(func(t *partition.Topic, key, value []byte) int32 {
-		if p, ok := kept[string(key)]; ok {
-			return p
-		}
-		return partitioners[usual].Partition(t, key, value)
-	})
+type sampledRecord struct {
+	offset   int64
+	hasValue bool
 }
 
-// samplePlacement reads the last and the first records of some partitions. keys has those that show the partitioner,
-// and rows those with a value. After an error, they have what was read.
-func (s Source) samplePlacement(ctx context.Context, topic partition.Topic) (keys, rows *Placement, _ error) {
+func (s *keySample) add(_ consumer.Batch, r consumer.Record) bool {
+	s.all.Add(&r)
+	if r.Value != nil {
+		s.values.Add(&r)
+	}
+	if at := (placedKey{string(r.Key), r.Partition}); r.Offset >= s.newest[at].offset {
+		s.newest[at] = sampledRecord{r.Offset, r.Value != nil}
+	}
+	return true
+}
+
+// placement counts tombstones only if the values show nothing. They often come from a tool with another partitioner.
+func (s *keySample) placement() *Placement {
+	if s.values.Name() == "" && s.all.Name() != "" {
+		return &s.all
+	}
+	return &s.values
+}
+
+// rows returns the partitions in which each key has a value that no tombstone follows.
+func (s *keySample) rows() map[string][]int32 {
+	rows := map[string][]int32{}
+	for at, r := range s.newest {
+		if r.hasValue {
+			rows[at.key] = append(rows[at.key], at.partition)
+		}
+	}
+	for _, partitions := range rows {
+		slices.Sort(partitions)
+	}
+	return rows
+}
+
+// sampleKeys reads both ends of some partitions. After an error, the sample has what was read.
+func (s Source) sampleKeys(ctx context.Context, topic partition.Topic) (*keySample, error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	var list []admin.TopicPartition
 	for p := range topic.Partitions {
 		list = append(list, admin.TopicPartition{Topic: topic.Name, Partition: p})
 	}
-	logs, _ := facts.Ranges(ctx, admin.New(s.Client).SkipOffline(), admin.Latest, list) // the others will do
+	logs, offline := facts.Ranges(ctx, admin.New(s.Client).SkipOffline(), admin.Latest, list) // the others will do
 	ends, beginnings := map[int32]*span{}, map[int32]*span{}
-	isPartial := len(logs) < len(list)
 	for _, log := range logs {
-		if log.Size() == 0 {
+		if log.Size() <= 0 { // empty, or without a leader
 			continue
 		}
-		isPartial = isPartial || log.Size() > 2*sampledOffsets || len(ends) == maxSampledPartitions
 		if len(ends) == maxSampledPartitions {
 			break
 		}
@@ -211,24 +201,11 @@ func (s Source) samplePlacement(ctx context.Context, topic partition.Topic) (key
 		}
 	}
 
-	rows, all := &Placement{Partitions: topic.Partitions}, &Placement{Partitions: topic.Partitions}
-	add := func(_ consumer.Batch, r consumer.Record) bool {
-		all.Add(&r)
-		if r.Value != nil {
-			rows.Add(&r)
-		}
-		return true
-	}
-	err := s.scan(ctx, topic.Name, ends, add, consumer.MaxPartitionBytes(64<<10))
+	empty := Placement{Partitions: topic.Partitions}
+	sample := &keySample{empty, empty, map[placedKey]sampledRecord{}}
+	err := s.scan(ctx, topic.Name, ends, sample.add, consumer.MaxPartitionBytes(64<<10))
 	if err == nil {
-		rows.pastEnds = true
-		err = s.scan(ctx, topic.Name, beginnings, add, consumer.MaxPartitionBytes(64<<10))
+		err = s.scan(ctx, topic.Name, beginnings, sample.add, consumer.MaxPartitionBytes(64<<10))
 	}
-	rows.isPartial = isPartial || err != nil
-	all.isPartial = rows.isPartial
-	// Tombstones often come from a tool with another partitioner, so they count only if the values show nothing.
-	if rows.Name() == "" && all.Name() != "" {
-		return all, rows, err
-	}
-	return rows, rows, err
+	return sample, cmp.Or(err, offline)
 }

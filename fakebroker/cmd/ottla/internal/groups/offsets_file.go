@@ -75,15 +75,22 @@ func readOffsetsFile(name string, stdin io.Reader, note func(string, ...any)) (o
 	return file, nil
 }
 
-// maxRow is the most bytes in a line. A group's name has at most 32,767.
-const maxRow = 64 << 10
+const (
+	// maxRow is the most bytes in a line. A group's name has at most 32,767.
+	maxRow = 64 << 10
+	// maxLines bounds the memory for empty lines. A whole sheet of a spreadsheet has half as many.
+	maxLines = 2_000_000
+)
 
 // skippedLine matches a comment, Excel's sep=; and the remarks of kafka-consumer-groups.
 var skippedLine = lazy.Regexp(`^(#+(\s|$)|sep=.?$|(Warning: )?Consumer group '.*' (has no active members|is rebalancing)\.$)`)
 
 // withoutComments leaves an empty line for each comment, which keeps the numbers of the others.
 func withoutComments(name, content string) ([]string, error) {
-	lines := strings.Split(content, "\n")
+	lines := strings.SplitN(content, "\n", maxLines+1)
+	if len(lines) > maxLines {
+		return nil, fmt.Errorf("%s has %d lines or more: remove its empty lines, or split it", name, maxLines)
+	}
 	for i, line := range lines {
 		if len(line) > maxRow {
 			return nil, fmt.Errorf("%s:%d: the line has %d bytes, and the limit is %d: expected [GROUP,]TOPIC,PARTITION,OFFSET",

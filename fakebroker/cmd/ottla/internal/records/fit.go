@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
-// checkFlag is the flag of each command that writes records.
+// checkFlag is the flag of each command that writes new records.
 type checkFlag struct {
 	NoSchemaCheck bool `group:"Schema registry" help:"Write records even if they have no schema of the topic's subjects. In a dump, accept the schema ids of another cluster."`
 }
@@ -80,7 +80,8 @@ func explainMisfit(err error, cure string) error {
 	case errors.Is(err, browse.ErrMisplaced):
 		return fmt.Errorf("%w: add --repartition to let the keys decide, or --keep-partitions", err)
 	case errors.Is(err, browse.ErrUnplaced):
-		return fmt.Errorf("%w\nottla: name that of the key's writer: add --partitioner java, librdkafka or sarama", err)
+		return fmt.Errorf("%w\nottla: name that of the key's writer: add --partitioner java, librdkafka or sarama. "+
+			"'ottla produce' also takes a partition with -p", err)
 	case errors.Is(err, browse.ErrSchema):
 		return fmt.Errorf("%w\nottla: %s. To write it as it is, add --no-schema-check", err, cure)
 	}

@@ -82,18 +82,6 @@ func (f *schemaFlags) choice(topic string, side schemajson.Side) (c schemajson.C
 // encodes reports whether a flag chooses a schema.
 func (f *schemaFlags) encodes() bool { return *f != schemaFlags{registryFlag: f.registryFlag} }
 
-// check takes whether the input can hold encoded data. Then a registry alone is of use, to check it.
-func (f *schemaFlags) check(takesBytes bool) error {
-	encodes := f.encodes()
-	switch {
-	case f.Registry != "" && !encodes && !takesBytes:
-		return errors.New("--registry alone encodes nothing: add --value-schema latest, or --key-schema latest")
-	case f.CountMapEntries && !encodes:
-		return errors.New("--count-map-entries alone encodes nothing: add --value-schema latest, or --key-schema latest")
-	}
-	return nil
-}
-
 // sideSchema encodes the keys or the values. Its zero value has no schema.
 type sideSchema struct {
 	chosen datatypes.Type // by the flags or the profile; may be nil

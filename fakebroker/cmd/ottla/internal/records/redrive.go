@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
-	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 // RedriveCmd sends the records of a dead letter queue (DLQ) back to their topics.
@@ -26,7 +24,6 @@ type RedriveCmd struct {
 	Error    string `placeholder:"TEXT" help:"Send only records whose error contains TEXT. The group skips the others for good, so name a new one with --group."`
 	FailedIn string `placeholder:"ID" help:"Send only records that have failed in this consumer group. Needs --group, too."`
 	Execute  bool   `short:"y" aliases:"yes" help:"Send the records. Without this flag, the command only counts them."`
-	checkFlag
 }
 
 // Run prints how many records go to each topic, also after an error.
@@ -39,7 +36,8 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 				"otherwise a later run would miss the records that this one skips")
 		}
 		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
-			wanted := c.wants(r)
+			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error) &&
+				(c.FailedIn == "" || string(r.Headers.Get(consumer.HeaderDeadGroup)) == c.FailedIn)
 			if !wanted {
 				others++
 			}
@@ -58,9 +56,6 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		s.WarnOf(ctx, loss.Change{Writes: []string{c.To}})
 		missing := c.awaitLetters(ctx, s, facts.Partitions(topics...))
-		if err := c.checkLetters(ctx, s); err != nil {
-			return fmt.Errorf("%w\nottla: nothing was sent", err)
-		}
 		result, failed := consumer.Redrive(ctx, s.Client, c.Topic, opts...)
 		t := cli.NewTable("topic", "records", "sent")
 		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {
@@ -84,43 +79,6 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return cli.JoinErrors([]error{cmp.Or(failed, err), missing})
 	})
-}
-
-// wants applies --error and --failed-in.
-func (c *RedriveCmd) wants(r consumer.Record) bool {
-	return strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error) &&
-		(c.FailedIn == "" || string(r.Headers.Get(consumer.HeaderDeadGroup)) == c.FailedIn)
-}
-
-// checkLetters returns an error if a dead letter lacks the schema of the topic that it would enter. It makes a dry run,
-// because Redrive cannot stop at a record without skipping it.
-func (c *RedriveCmd) checkLetters(ctx context.Context, s *cli.Session) error {
-	schemas, err := c.checkingRegistry(&c.Connection, s.Streams)
-	if schemas == nil {
-		return err
-	}
-	defer schemas.Disconnect()
-
-	fits := map[string]*browse.Fit{}
-	var misfit error
-	check := func(r consumer.Record) bool {
-		back, _ := browse.Redrive(r)
-		isSent := back.Topic != "" && r.Headers.Get(consumer.HeaderDeadTopic) != nil && c.wants(r)
-		if misfit != nil || !isSent {
-			return true
-		}
-		topic := cmp.Or(c.To, back.Topic)
-		if fits[topic] == nil {
-			fits[topic] = c.newFit(s, schemas, admin.Topic{Name: topic})
-		}
-		if err := fits[topic].Check(ctx, &back, browse.Origin{}); err != nil {
-			misfit = fmt.Errorf("%v: %w", placeOf(&r), explainMisfit(err, "choose other dead letters with --error or --failed-in"))
-		}
-		return true
-	}
-	_, err = consumer.Redrive(ctx, s.Client, c.Topic, consumer.RedriveTo(c.To), consumer.RedriveGroup(c.Group),
-		consumer.RedriveDryRun(), consumer.RedriveIf(check))
-	return cmp.Or(misfit, err)
 }
 
 // awaitLetters waits for the open transactions of the dead-letter topic, because Redrive stops before them. Its error
