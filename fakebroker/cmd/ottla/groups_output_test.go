@@ -111,7 +111,7 @@ func TestConsumeDoesNotCommitOverAMarkedList(t *testing.T) {
 		require.Equal(t, "bad\n", v.must("", "consume orders -g billing -n 1 -X enable.auto.commit=false").out)
 		v.must("", "topics create refunds")
 		v.must("one\n", "produce refunds")
-		require.Equal(t, "one\n", v.must("", "consume refunds -g billing -n 1 -o start").out)
+		require.Equal(t, "one\n", v.must("", "consume refunds -g billing -n 1 -o start --join").out)
 		require.Equal(t, list, v.list())
 	})
 }

@@ -186,7 +186,7 @@ func TestConsumeAsAMemberOfAGroup(t *testing.T) {
 	require.Contains(t, succeeds(t, "groups", "lag", "billing", "-o", "jsonl"), `"committed":5,"end":5,"lag":0`)
 	succeeds(t, "groups", "reset-offsets", "billing", "--to-earliest", "--execute")
 	require.Equal(t, "abcde", read("-e", "-X", "enable.auto.commit=false"))
-	require.Equal(t, "abcde", read("-e"), "nothing was committed")
+	require.Equal(t, "abcde", read("-e", "--join"), "nothing was committed")
 
 	for _, args := range [][]string{{"-o", "3"}, {"-o", "-1"}, {"-o", "0:3"}} {
 		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"consume", "orders", "-g", "billing"}, args...)...), "ottla groups reset-offsets billing")

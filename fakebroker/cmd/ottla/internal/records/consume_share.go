@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // acknowledgements maps each value of --ack to the method that acknowledges a record.
@@ -38,11 +39,11 @@ func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) 
 	c.Logger = cli.WarningLogger(std.Err)
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
 		show.decoder.cluster = s.Client.Topology().ClusterID
-		isNew, err := c.beforeJoining(ctx, s, c.ShareGroup)
+		group, err := c.beforeJoining(ctx, s, c.ShareGroup)
 		if err != nil {
 			return err
 		}
-		if !isNew { // a look at a queue must not change what its service gets
+		if !errors.Is(group.Err, errcode.GroupIdNotFound) { // a look at a queue must not change what its service gets
 			seam.KeepGroupConfigs(&s.Consumer)
 		}
 		_, err = ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
