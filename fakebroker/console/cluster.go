@@ -67,22 +67,20 @@ func (v *view) BrokerTable() []broker {
 	return all
 }
 
-// withoutStopped returns partitions in which no stopped broker leads or is in sync. No broker may be left to report that.
-func (v *view) withoutStopped(partitions []watch.Partition) []watch.Partition {
-	if v.c.cfg.Faults == nil {
-		return partitions
-	}
-	down := v.c.cfg.Faults.Stopped()
-	isDown := func(id int32) bool { return slices.Contains(down, id) }
-	partitions = slices.Clone(partitions)
-	for i := range partitions {
-		p := &partitions[i]
-		p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), isDown)
-		if isDown(p.Leader) {
-			p.Leader = -1
+// see sets the state that the page shows. In it, no broker that is down leads or is in sync. Without a quorum the
+// metadata never says so, and no broker may be left to report it.
+func (v *view) see(s *watch.State) {
+	var down []int32
+	if k := v.c.cfg.Faults; k != nil {
+		down = slices.Concat(k.Stopped(), k.Paused())
+	} else if s.Quorum.Problem != "" { // beside a working controller, a silent broker may only be slow
+		for _, b := range s.Brokers {
+			if b.State != watch.Running {
+				down = append(down, b.ID)
+			}
 		}
 	}
-	return partitions
+	v.State = s.Without(down)
 }
 
 // AwaitsPartitions reports whether a running broker is in sync for a partition that prefers it, and does not lead it.
@@ -128,9 +126,7 @@ func (v *view) LeaderMap() part[leaders] {
 	own, _ := v.byOwner()
 	rows := part[leaders]{Total: len(own)}
 	for _, t := range first(own, 12).Rows {
-		shown := first(t.Partitions, 12)
-		shown.Rows = v.withoutStopped(shown.Rows)
-		rows.Rows = append(rows.Rows, leaders{t.Name, shown})
+		rows.Rows = append(rows.Rows, leaders{t.Name, first(t.Partitions, 12)})
 	}
 	return rows
 }

@@ -28,6 +28,7 @@ type Console struct {
 	cfg      Config
 	source   records.Source
 	admin    *admin.Admin
+	ofQuorum *client.Client  // for the watcher
 	registry *serde.Registry // nil if there is none; source.Registry uses it
 	watcher  *watch.Watcher
 	mux      *http.ServeMux
@@ -87,10 +88,14 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
+	c.ofQuorum, err = client.New(func(c *client.Config) { *c = own.Config() })
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("console: %w", err), own.Close())
+	}
 	c.source.Client, c.admin = own, admin.New(own)
 	c.life, c.end = context.WithCancel(context.Background())
 	c.board = switchboard.New(c.cfg.Faults, c.noteStart)
-	c.watcher, c.mux = watch.New(c.source, fence, c.preferredBroker), c.routes()
+	c.watcher, c.mux = watch.New(c.source, c.ofQuorum, fence, c.preferredBroker), c.routes()
 	return c, nil
 }
 
@@ -143,5 +148,5 @@ func (c *Console) Close() error {
 	if c.source.Registry != nil {
 		c.source.Registry.Disconnect()
 	}
-	return c.source.Client.Close()
+	return errors.Join(c.ofQuorum.Close(), c.source.Client.Close())
 }

@@ -5,12 +5,17 @@ import (
 	"hash/crc32"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 func TestATombstoneFromTheFormReachesItsRow(t *testing.T) {
@@ -65,5 +70,52 @@ func TestTheConsoleAsksBeforeItGuessesAPartition(t *testing.T) {
 		form := []string{"key-format", "text", "key", "key-300", "value-format", "null"}
 		require.Contains(s, s.post(409, "/topics/orders/send", form...), "no single partitioner")
 		s.post(303, "/topics/orders/send", append(form, "partition", "0")...)
+	})
+}
+
+func TestAKeyFromTheFormDoesNotFollowAStrayRecord(t *testing.T) {
+	bubble(t, func(s *site) {
+		var rows []producer.Record
+		for i := range 60 {
+			rows = append(rows, producer.Record{Topic: "orders", Key: fmt.Append(nil, "key-", i), Value: []byte("v")})
+		}
+		own := partition.Default.Partition(&partition.Topic{Partitions: 3}, []byte("bob"), nil)
+		stray := int32(crc32.ChecksumIEEE([]byte("bob")) % 3)
+		require.NotEqual(s, own, stray)
+		s.write(append(rows, producer.Record{Topic: "orders", Key: []byte("bob"), Value: []byte("v")}.To(stray))...)
+
+		form := "token=" + s.c.secret + "&key-format=text&key=bob&value-format="
+		next := s.do(request("POST", "/topics/orders/send", form+"text"), 303).Header().Get("Location")
+		require.Contains(s, next, fmt.Sprintf("/records/%d/", own))
+		s.do(request("POST", "/topics/orders/send", form+"null"), 409)
+	})
+}
+
+func TestTheConsoleAsksIfItCannotReadTheKeys(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.write(order("v"))
+		s.k.Inject(fault.Fetch().Error(errcode.TopicAuthorizationFailed))
+		form := "token=" + s.c.secret + "&key-format=text&key=bob&value-format=text"
+		q := request("POST", "/topics/orders/send", form)
+		q.Header.Set("X-Requested-With", "fetch")
+		require.Contains(s, s.do(q, 409).Body.String(), "Cannot read where topic orders has its keys")
+		s.do(request("POST", "/topics/orders/send", form+"&confirm=unchecked"), 303)
+	})
+}
+
+func TestAnAbortedDeadLetterIsRefused(t *testing.T) {
+	bubble(t, func(s *site) {
+		session, err := txn.New(s.Context(), s.cl, "billing")
+		require.NoError(s, err)
+		defer session.Shutdown(s.Context())
+		tx, err := session.Begin(s.Context())
+		require.NoError(s, err)
+		letter := order("pen").To(1)
+		letter.Headers = producer.Headers{{Key: consumer.HeaderDeadTopic, Value: []byte("orders")}}
+		_, err = tx.Send(s.Context(), letter)
+		require.NoError(s, err)
+		require.NoError(s, tx.Abort(s.Context()))
+		time.Sleep(time.Second) // for the marker
+		require.Contains(s, s.post(409, recordLink("orders", 1, 0)+"/revive", "confirm", "yes"), "its transaction was aborted")
 	})
 }

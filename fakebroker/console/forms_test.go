@@ -185,3 +185,26 @@ func TestNoFormChangesAnInternalTopic(t *testing.T) {
 		require.NotRegexp(t, `href="[^"]*/(send|empty|delete)"|name="setting"`, s.get(path))
 	}
 }
+
+func TestARefusedFormGetsItsCauseAndNoStatusOfAnOutage(t *testing.T) {
+	bubble(t, func(s *site) {
+		for _, c := range []struct {
+			status      int
+			path, cause string
+			form        []string
+		}{
+			{400, "/create", "Topic name is invalid", []string{"topic", "a b"}},
+			{400, "/create", "replication factor of 9", []string{"topic", "new", "replicas", "9"}},
+			{409, "/create", "Topic 'orders' already exists", []string{"topic", "orders"}},
+			{400, "/topics/orders/settings", "must be one of", []string{"setting", "compression.type", "value", "abc"}},
+			{400, "/topics/orders/settings", "Unknown topic config", []string{"setting", "nope", "value", "1"}},
+		} {
+			page := s.post(c.status, c.path, c.form...)
+			require.Contains(s, page, c.cause)
+			require.NotRegexp(s, `[A-Z]+_[A-Z]+`, page)
+		}
+		s.post(303, "/create", "topic", "table", "compact", "on")
+		s.post(400, "/topics/table/send", "key-format", "null", "value-format", "text", "value", "no key")
+		s.post(400, "/topics/orders/send", "key-format", "null", "value-format", "text", "value", strings.Repeat("x", 2<<20))
+	})
+}

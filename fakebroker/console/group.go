@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -48,6 +49,35 @@ func (d groupData) Topics() (names []string) {
 
 func (v *view) PositionTable(g *watch.Group) part[watch.Position] { return paged(v, g.Positions) }
 func (v *view) MemberTable(g *watch.Group) part[watch.Member]     { return first(g.Members, tableRows) }
+
+// maxLagGaps is how many partitions LagGaps names. The table of partitions has the others.
+const maxLagGaps = 3
+
+// LagGaps names the partitions because of which the group's lag is unknown, or only a lower bound. It may return "".
+func (v *view) LagGaps(g *watch.Group) string {
+	var gaps []string
+	for _, p := range g.Positions {
+		why := "has an unknown lag"
+		switch in := v.Topic(p.Topic).Partition(p.Partition); {
+		case !p.AtLeast:
+			continue
+		case in != nil && in.Leader < 0:
+			why = "has no leader"
+		case p.Committed < 0 && p.End > p.Start:
+			why = "has no commit, and holds " + count(p.End-p.Start, "record")
+		}
+		gaps = append(gaps, fmt.Sprintf("Partition %d of %s %s.", p.Partition, p.Topic, why))
+	}
+	if len(gaps) == 0 {
+		return ""
+	}
+	named := first(gaps, maxLagGaps)
+	text := "The whole lag is not known. " + strings.Join(named.Rows, " ")
+	if named.More() > 0 {
+		text += " It is also unknown in " + count(named.More(), "more partition") + "."
+	}
+	return text
+}
 
 // ForThisCluster adds the connection flags to the commands of causes.
 func (v *view) ForThisCluster(causes []facts.Cause) []facts.Cause {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +30,7 @@ const (
 //	rows      {html, count, cursor}: new records. A stream opened with tail=CURSOR continues after them.
 //	decided   {at, html}: the transaction of a record in open=PARTITION/OFFSET,... has ended; html replaces its tag
 //	problem   text: why records cannot be read
-//	reload    the console was restarted, or the page's topic has changed
+//	reload    the console was restarted, or the page's topic has changed; text: what to do with a draft
 type stream struct {
 	*view
 	w           http.ResponseWriter
@@ -87,12 +88,16 @@ func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // keeps nginx from buffering the events
 	w.Header().Set("Connection", "close")     // so that no later request inherits the write deadline
-	for ; shape == s.Shape(); s.State = c.watcher.Look() {
+	for ; shape == s.Shape(); s.see(c.watcher.Look()) {
 		if s.draw() != nil || s.reportDecided() != nil || s.follow() != nil {
 			return
 		}
 	}
-	_ = s.event("reload", "") // the stream ends either way
+	advice := "This page is out of date. Send or copy your draft, and load it again."
+	if !strings.HasPrefix(shape, c.run) { // the page's forms have the token of the earlier run
+		advice = "The console was restarted. Copy your draft, and load the page again."
+	}
+	_ = s.event("reload", advice) // the stream ends either way
 }
 
 // Shape returns a text that changes when the page has to be reloaded, because a stream cannot update it.

@@ -74,7 +74,7 @@ func TestATopicIsCreatedAndChanged(t *testing.T) {
 		s.shows("/create", "Compact")
 		s.post(303, "/create", "topic", "users", "partitions", "2", "compact", "on")
 		s.shows("/topics/users", "2 partitions, 1 replica, compacted", "No records yet")
-		require.Contains(s, s.post(502, "/create", "topic", "users"), "already exists")
+		require.Contains(s, s.post(409, "/create", "topic", "users"), "already exists")
 		s.post(303, "/topics/orders/settings", "setting", "retention.ms", "value", "3600000", "confirm", "orders")
 		s.shows("/topics/orders", "kept 1 h")
 		s.post(303, "/topics/orders/settings", "setting", "retention.ms", "default", "1")

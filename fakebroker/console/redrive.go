@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -23,14 +24,18 @@ type letterID struct {
 // sentBack has the dead letters whose send has begun, and those of them that were acknowledged.
 type sentBack struct{ begun, written recent[letterID] }
 
-// UnknownSends says about which earlier sends of a dead letter the console cannot ask, since it stores nothing.
+// UnknownSends says which duplicates of a dead letter the console cannot prevent, since it stores nothing.
 func (v *view) UnknownSends() string {
-	return "This console cannot know of sends before " + v.c.started.UTC().Format(time.DateTime) + " UTC, or of those of another console."
+	return "'ottla redrive' does not know of this send, so its next run may send the record again. " +
+		"This console cannot know of sends before " + v.c.started.UTC().Format(time.DateTime) + " UTC, or of those of another console."
 }
 
 // redrive sends a dead letter back to its source topic. It asks first if that may have been done before.
 func (v *view) redrive() (actionResult, error) {
-	letter, _, err := v.raw()
+	letter, batch, err := v.raw()
+	if err == nil && batch.Transactional {
+		err = v.refuseUncommitted(letter)
+	}
 	if err != nil {
 		return actionResult{}, err
 	}
@@ -68,6 +73,20 @@ func (v *view) redrive() (actionResult, error) {
 		sent.begun.remove(id)
 	}
 	return result, err
+}
+
+// refuseUncommitted returns an error unless the transaction of a dead letter has committed. After an abort, the group
+// handles the original record again.
+func (v *view) refuseUncommitted(letter consumer.Record) error {
+	list := []records.Record{{Partition: letter.Partition, Offset: letter.Offset, Transaction: records.Unresolved}}
+	v.c.source.Resolve(v.ctx(), letter.Topic, list)
+	switch list[0].Transaction {
+	case records.Committed:
+		return nil
+	case records.Aborted:
+		return &failure{http.StatusConflict, "the record is no dead letter: its transaction was aborted"}
+	}
+	return &failure{http.StatusConflict, "the dead letter may yet be aborted: try again when its transaction has committed"}
 }
 
 // redrivenBy returns a sentence for each group whose offset suggests that 'ottla redrive' has sent a letter back.

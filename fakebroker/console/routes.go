@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -235,5 +237,20 @@ func statusOf(err error) int {
 	if e, ok := errors.AsType[*registry.Error](err); (ok && e.Code/100 == http.StatusNotFound) || errors.Is(err, records.ErrGone) {
 		return http.StatusNotFound
 	}
+	switch code, _ := errors.AsType[errcode.Code](err); code {
+	case errcode.TopicAlreadyExists:
+		return http.StatusConflict
+	case errcode.InvalidTopicException, errcode.InvalidPartitions, errcode.InvalidReplicationFactor, errcode.InvalidConfig,
+		errcode.InvalidRecord, errcode.MessageTooLarge:
+		return http.StatusBadRequest
+	}
 	return http.StatusBadGateway
+}
+
+// withCause leaves only the broker's own words of an error that the content of a form has caused.
+func withCause(err error) error {
+	if e, ok := errors.AsType[*admin.Error](err); ok && e.Message != "" && statusOf(err) != http.StatusBadGateway {
+		return &failure{statusOf(err), e.Message}
+	}
+	return err
 }

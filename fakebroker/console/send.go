@@ -107,17 +107,17 @@ type outgoing struct {
 	producer.Record
 	partitioner partition.Partitioner
 	misfit      []string // the sentences of a question; nil if it fits
-	warnings    string   // for the end of the result's message
 }
 
-// check applies the check that the command has for each record that it writes.
+// check applies the check that the command has for each record that it writes. Its warnings become a question too,
+// because a write cannot be taken back.
 func (v *view) check(r producer.Record, t *watch.Topic, from records.Origin) (outgoing, error) {
 	out := outgoing{Record: r}
 	if err := refuseInternal(r.Topic); err != nil {
 		return out, err
 	}
 	fit := v.c.source.Fit(r.Topic, len(t.Partitions), func(format string, args ...any) {
-		out.warnings += ". Warning: " + fmt.Sprintf(format, args...)
+		out.misfit = append(out.misfit, capital(fmt.Sprintf(format, args...)))
 	})
 	if _, placed := r.Partition(); r.Key != nil && (!placed || from.Partition) {
 		fit.FindPartitioner(v.ctx())
@@ -125,11 +125,11 @@ func (v *view) check(r producer.Record, t *watch.Topic, from records.Origin) (ou
 	from.Partition = from.Partition && fit.IsKnown // as in 'ottla copy': nothing is known of a custom partitioner
 	switch err := fit.Check(v.ctx(), &r, from); {
 	case errors.Is(err, records.ErrMisplaced):
-		out.misfit = []string{capital(err.Error()), "To send it there, cancel and type that partition"}
+		out.misfit = append(out.misfit, capital(err.Error()), "To send it there, cancel and type that partition")
 	case errors.Is(err, records.ErrUnplaced):
-		out.misfit = []string{capital(err.Error()), "Cancel and type its partition, or it may end up in two"}
+		out.misfit = append(out.misfit, capital(err.Error()), "Cancel and type its partition, or it may end up in two")
 	case err != nil:
-		out.misfit = []string{capital(err.Error()), "The readers of " + r.Topic + " may stop at this record, or misread it"}
+		out.misfit = append(out.misfit, capital(err.Error()), "The readers of "+r.Topic+" may stop at this record, or misread it")
 	}
 	out.partitioner = fit.Partitioner
 	return out, nil
@@ -159,8 +159,8 @@ func (v *view) produce(out outgoing) (actionResult, error) {
 		return actionResult{}, err
 	}
 	if ack.Offset < 0 {
-		return actionResult{"Sent to " + out.Topic + out.warnings, link("topics", out.Topic)}, nil
+		return actionResult{"Sent to " + out.Topic, link("topics", out.Topic)}, nil
 	}
-	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", out.Topic, ack.Partition, number(ack.Offset)) + out.warnings,
+	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", out.Topic, ack.Partition, number(ack.Offset)),
 		recordLink(out.Topic, ack.Partition, ack.Offset)}, nil
 }

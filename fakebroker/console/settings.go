@@ -75,7 +75,7 @@ func (v *view) configure() (actionResult, error) {
 		return actionResult{}, err
 	}
 	_, err := v.c.admin.AlterConfigs(v.ctx(), change)
-	return actionResult{message, link("topics", v.Name) + "/settings"}, err
+	return actionResult{message, link("topics", v.Name) + "/settings"}, withCause(err)
 }
 
 func (v *view) createForm() (any, error) {
@@ -115,7 +115,7 @@ func (v *view) create() (actionResult, error) {
 		return actionResult{}, badRequest("%s partitions are too many: Kafka creates this topic with at most %s",
 			number(partitions), number(most))
 	} else if err != nil {
-		return actionResult{}, err
+		return actionResult{}, withCause(err)
 	}
 	return actionResult{"Created the topic " + t.Name, link("topics", t.Name)}, v.c.admin.AwaitTopic(v.ctx(), t.Name)
 }

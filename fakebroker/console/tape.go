@@ -51,7 +51,7 @@ func (v *view) Tape(t *watch.Topic) tape {
 		all = all[p : p+1]
 	}
 	out := tape{v.readers(t.Name), part[strip]{Total: len(all)}, marks(v.Latest(), v.At, watch.Window)}
-	all = v.withoutStopped(first(all, tapeStrips).Rows)
+	all = first(all, tapeStrips).Rows
 	counts, top := make([][]float64, len(all)), 1.0
 	for i := range all {
 		counts[i] = v.perSecond(all[i : i+1])

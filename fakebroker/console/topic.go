@@ -32,9 +32,7 @@ func need[T any](v *view, kind string, find func(*watch.State, string) *T) (*T, 
 func (v *view) needTopic() (*watch.Topic, error) { return need(v, "topic", (*watch.State).Topic) }
 
 func (v *view) PartitionTable() part[watch.Partition] {
-	table := paged(v, cmp.Or(v.Topic(v.Name), &watch.Topic{}).Partitions)
-	table.Rows = v.withoutStopped(table.Rows)
-	return table
+	return paged(v, cmp.Or(v.Topic(v.Name), &watch.Topic{}).Partitions)
 }
 
 func partitionOf(t *watch.Topic, text string) (int32, error) {

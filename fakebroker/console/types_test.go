@@ -56,7 +56,7 @@ func TestBinaryDataShowsItsReadableCharacters(t *testing.T) {
 		s.sendToFirst(nil, []byte("\x08\x01\x12\x05Köln\x1a\x03<b>\u202e"))
 		s.shows("/topics/orders?filter=k%C3%B6ln", "08 01 12 05 4b", "····Köln··<b>···")
 		s.shows("/topics/orders/records/0/0", "08 01 12 05 4b c3 b6 6c 6e 1a", "····Köl n··<b>")
-		s.shows("/topics/orders?filter=id%3D1", "cannot see the fields of 1 binary value")
+		s.shows("/topics/orders?filter=id%3D1", "cannot see the fields of 1 binary value", "--registry")
 	})
 }
 

@@ -41,7 +41,9 @@ type view struct {
 
 func (c *Console) view(q *http.Request) *view {
 	query := q.URL.Query()
-	return &view{State: c.watcher.Look(), c: c, q: q, Query: query, Name: cmp.Or(query.Get("name"), q.PathValue("name"))}
+	v := &view{c: c, q: q, Query: query, Name: cmp.Or(query.Get("name"), q.PathValue("name"))}
+	v.see(c.watcher.Look())
+	return v
 }
 
 func (v *view) show(p page) {
@@ -58,7 +60,7 @@ func (v *view) wantSizes() {
 }
 
 func (v *view) ctx() context.Context          { return v.q.Context() }
-func (v *view) refresh(timeout time.Duration) { v.State = v.c.watcher.Fresh(v.ctx(), timeout) }
+func (v *view) refresh(timeout time.Duration) { v.see(v.c.watcher.Fresh(v.ctx(), timeout)) }
 func (v *view) form(name string) string       { return v.q.PostForm.Get(name) }
 
 // scripted reports whether the page's script has sent the request.

@@ -33,9 +33,9 @@ export function connect() {
   on('rows', arrive);
   on('problem', text => $('#records .note').textContent = text);
   on('decided', showDecided);
-  on('reload', () => {
+  on('reload', advice => {
     disconnect();
-    if (hasDraft()) showLost('This page is out of date. Send or copy your draft, and load it again.');
+    if (hasDraft()) showLost(advice);
     else location.reload();
   });
   source.onerror = () => {

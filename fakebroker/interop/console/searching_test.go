@@ -52,6 +52,19 @@ func TestPlainBinaryDataLeavesADownloadComplete(t *testing.T) {
 	s = newShop(t)
 	s.write(1, "\x08\x96\x01")
 	require.Contains(t, s.download("filter=total>100"), `{"incomplete":"the filter cannot see the fields of 1 binary value`)
+	s.open("/topics/orders?filter=total>100")
+	s.sees("#download-problem", "the download is incomplete")
+	s.sees("#blind", "a download is incomplete")
+	s.until(`!$('#blind').innerText.includes('--registry')`)
+}
+
+func TestAPhoneShowsTheCountOfASearch(t *testing.T) {
+	s := newShop(t)
+	s.write(12, "order #")
+	s.do(chromedp.EmulateViewport(390, 800))
+	s.open("/topics/orders?filter=order")
+	s.until(`$('#count').checkVisibility() && $('#count').getBoundingClientRect().right <= innerWidth`)
+	s.sees("#count", "12 shown")
 }
 
 func TestASearchFromATimeNeedsNoEnter(t *testing.T) {

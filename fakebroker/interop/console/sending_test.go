@@ -22,8 +22,10 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/console"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 )
 
 func (s *shop) send(r producer.Record) {
@@ -192,6 +194,7 @@ func TestADeadLetterIsNotSentBackTwiceAfterAReload(t *testing.T) {
 	s.send(letter("dead", []byte("pen")))
 	s.open("/topics/dead/records/0/0")
 	s.sees("#panel", "cannot know of sends before")
+	s.sees("#panel", "'ottla redrive' does not know of this send")
 
 	ended := make(chan struct{}, 3)
 	s.behindProxy(func(w http.ResponseWriter, q *http.Request, forward http.Handler) {
@@ -259,4 +262,74 @@ func TestADeadLetterHasTheSchemaOfItsSource(t *testing.T) {
 		s.sees("#panel", "Avro")
 		require.Equal(t, warns, eval[bool](s.tab, `$('#panel').innerText.includes('only for another topic')`))
 	}
+}
+
+func TestOnlyACommittedDeadLetterIsSentBack(t *testing.T) {
+	s := newShop(t, fakebroker.Topic("dead", 1))
+	session, err := txn.New(t.Context(), s.client("billing"), "billing")
+	require.NoError(t, err)
+	defer session.Shutdown(t.Context())
+	begin := func() *txn.Tx {
+		tx, err := session.Begin(t.Context())
+		require.NoError(t, err)
+		_, err = tx.Send(t.Context(), letter("dead", []byte("pen")))
+		require.NoError(t, err)
+		return tx
+	}
+
+	tx := begin()
+	s.open("/topics/dead/records/0/0")
+	s.refusals.Add(1)
+	s.click("#panel form button")
+	s.sees("#toast", "may yet be aborted")
+	require.NoError(t, tx.Abort(t.Context()))
+	s.sees("#panel", "Its transaction was aborted")
+	s.until(`!$('#panel form button')`)
+	require.Zero(t, s.end(0))
+
+	require.NoError(t, begin().Commit(t.Context()))
+	s.open("/topics/dead/records/0/2")
+	s.until(`!$('#panel [data-open]')`)
+	s.click("#panel form button")
+	s.sees("#toast", "Sent to orders")
+}
+
+func TestAGuessedPartitionIsAskedAboutBeforeTheWrite(t *testing.T) {
+	s := newShop(t)
+	for _, key := range []string{"ann", "bob"} { // as kcat places them
+		s.send(producer.Record{Topic: "orders", Key: []byte(key), Value: []byte("v")}.To(int32(crc32.ChecksumIEEE([]byte(key)) % 6)))
+	}
+	records := func() (n int64) {
+		for p := range int32(6) {
+			n += s.end(p)
+		}
+		return n
+	}
+	s.open("/topics/orders/send")
+	s.set("#key", "eve")
+	s.refusals.Add(1)
+	s.click("#panel .go")
+	s.sees("#panel", "show no single partitioner")
+	require.EqualValues(t, 2, records())
+	s.click("#panel .go")
+	s.sees("#toast", "Sent to orders")
+	require.EqualValues(t, 3, records())
+}
+
+func TestARestartedConsoleDoesNotOfferToSendADraft(t *testing.T) {
+	s := newShop(t)
+	before, after := console.Start(t, s.k), console.Start(t, s.k)
+	var serving atomic.Pointer[console.Server]
+	serving.Store(before)
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { serving.Load().ServeHTTP(w, q) }))
+	t.Cleanup(site.Close)
+	b := newTab(t, site.URL)
+	b.outage.Store(true)
+	b.open("/topics/orders/send")
+	b.set("#value", "a draft")
+
+	serving.Store(after)
+	require.NoError(t, before.Close())
+	b.sees("#lost", "The console was restarted. Copy your draft")
+	b.until(`$('#value').value == 'a draft'`)
 }

@@ -26,10 +26,10 @@ func (s *State) pause() time.Duration {
 	return pace(partitions, 3000)
 }
 
-func request[R message.Response](ctx context.Context, w *Watcher, to client.Target, timeout time.Duration, req message.Request) (R, error) {
+func request[R message.Response](ctx context.Context, cl *client.Client, to client.Target, timeout time.Duration, req message.Request) (R, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	resp, err := w.source.Client.Request(ctx, to, req)
+	resp, err := cl.Request(ctx, to, req)
 	typed, _ := resp.(R)
 	return typed, err
 }
@@ -49,7 +49,7 @@ func (w *Watcher) metadata(ctx context.Context, s *State) (*message.MetadataResp
 	req := message.NewMetadataRequest()
 	req.Topics, req.AllowAutoTopicCreation = nil, false
 	if to, chosen := w.metadataTarget(s); chosen {
-		if resp, err := request[*message.MetadataResponse](ctx, w, to, 2*s.pause(), req); err == nil {
+		if resp, err := request[*message.MetadataResponse](ctx, w.source.Client, to, 2*s.pause(), req); err == nil {
 			return resp, nil
 		}
 	}
@@ -57,7 +57,7 @@ func (w *Watcher) metadata(ctx context.Context, s *State) (*message.MetadataResp
 	if s.Problem != "" {
 		timeout = 20 * time.Second // the cluster may be far away, or very large
 	}
-	return request[*message.MetadataResponse](ctx, w, client.AnyBroker(), timeout, req)
+	return request[*message.MetadataResponse](ctx, w.source.Client, client.AnyBroker(), timeout, req)
 }
 
 func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
@@ -143,12 +143,8 @@ func topicOf(name string, entry message.MetadataResponseTopic, old *Topic) *Topi
 		p.Replicas = a.ReplicaNodes
 		p.ISR = a.IsrNodes
 		t.Replicas = max(t.Replicas, len(p.Replicas))
-		if p.Leader < 0 {
-			t.Offline++
-		} else if len(p.ISR) < len(p.Replicas) {
-			t.Lacking++
-		}
 	}
+	t.countHealth()
 	return t
 }
 
@@ -190,7 +186,7 @@ func (w *Watcher) listLeaderOffsets(ctx context.Context, s *State, broker int32,
 		for i := range places {
 			places[i].Timestamp = where
 		}
-		resp, err := request[*message.ListOffsetsResponse](ctx, w, client.Broker(broker), timeout, offsets.ListRequest(false, places...))
+		resp, err := request[*message.ListOffsetsResponse](ctx, w.source.Client, client.Broker(broker), timeout, offsets.ListRequest(false, places...))
 		if resp == nil {
 			return err
 		}

@@ -16,7 +16,7 @@ func (w *Watcher) pollQuorum(ctx context.Context) time.Duration {
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: make([]message.DescribeQuorumRequestPartitionData, 1)}}
 	to, _ := w.metadataTarget(w.known())
-	resp, err := request[*message.DescribeQuorumResponse](ctx, w, to.Within(2*time.Second), 3*time.Second, req)
+	resp, err := request[*message.DescribeQuorumResponse](ctx, w.ofQuorum, to.Within(2*time.Second), 3*time.Second, req)
 	var q Quorum
 	if err == nil {
 		q, err = quorumOf(resp)

@@ -68,6 +68,18 @@ type Topic struct {
 // Internal reports whether the topic belongs to Kafka or to a tool. By convention such names start with "_".
 func (t *Topic) Internal() bool { return strings.HasPrefix(t.Name, "_") }
 
+// countHealth sets Offline and Lacking.
+func (t *Topic) countHealth() {
+	t.Offline, t.Lacking = 0, 0
+	for _, p := range t.Partitions {
+		if p.Leader < 0 {
+			t.Offline++
+		} else if len(p.ISR) < len(p.Replicas) {
+			t.Lacking++
+		}
+	}
+}
+
 // Partition is a partition of a Topic.
 type Partition struct {
 	ID       int32   `json:"id"`
@@ -208,6 +220,30 @@ type Voter struct {
 	End        int64   `json:"end"`  // -1 if the leader has not heard of it
 	Lag        int64   `json:"lag"`
 	SinceFetch float64 `json:"seconds_since_fetch"` // -1 if unknown
+}
+
+// Without returns a state in whose topics these brokers neither lead nor are in sync.
+func (s *State) Without(brokers []int32) *State {
+	if len(brokers) == 0 {
+		return s
+	}
+	isDown := func(id int32) bool { return slices.Contains(brokers, id) }
+	next := *s
+	next.Topics = make([]*Topic, len(s.Topics))
+	for i, old := range s.Topics {
+		t := *old
+		t.Partitions = slices.Clone(t.Partitions)
+		for n := range t.Partitions {
+			p := &t.Partitions[n]
+			p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), isDown)
+			if isDown(p.Leader) {
+				p.Leader = -1
+			}
+		}
+		t.countHealth()
+		next.Topics[i] = &t
+	}
+	return &next
 }
 
 // Topic returns a topic, or nil.

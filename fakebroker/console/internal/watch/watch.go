@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/registry/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
@@ -26,8 +27,9 @@ const idleTimeout = 10 * time.Minute
 // Watcher polls a cluster and holds its State. It is safe for concurrent use.
 type Watcher struct {
 	source      records.Source
-	fence       *Fence       // of the source's client
-	prefer      func() int32 // the broker with the newest metadata; 0 if unknown
+	ofQuorum    *client.Client // without a controller a broker holds DescribeQuorum, and all requests after it on that connection
+	fence       *Fence         // of both clients
+	prefer      func() int32   // the broker with the newest metadata; 0 if unknown
 	loops       []*loop
 	stop        context.CancelFunc
 	ended       sync.WaitGroup
@@ -54,9 +56,9 @@ type loop struct {
 }
 
 // New returns a watcher. It sends no request before the first call of Look or Fresh.
-func New(source records.Source, fence *Fence, prefer func() int32) *Watcher {
+func New(source records.Source, ofQuorum *client.Client, fence *Fence, prefer func() int32) *Watcher {
 	ctx, stop := context.WithCancel(context.Background())
-	w := &Watcher{source: source, fence: fence, prefer: prefer, stop: stop, state: &State{}}
+	w := &Watcher{source: source, ofQuorum: ofQuorum, fence: fence, prefer: prefer, stop: stop, state: &State{}}
 	for _, poll := range []func(context.Context) time.Duration{w.pollCluster, w.pollQuorum, w.pollGroups, w.pollRegistry, w.pollSizes} {
 		l := &loop{poll: poll, wake: make(chan struct{}, 1), asleep: true}
 		w.loops = append(w.loops, l)
