@@ -110,7 +110,8 @@ func (f *Fit) Check(ctx context.Context, r *producer.Record, from Origin) error 
 func (f *Fit) checkPlaceable(r *producer.Record) error {
 	_, named := r.Partition()
 	rows := f.rows[string(r.Key)]
-	if named || len(r.Key) == 0 || (rows == nil && f.guess == "") {
+	isHashed := !named && len(r.Key) > 0
+	if !isHashed || (rows == nil && f.guess == "") {
 		return nil
 	}
 

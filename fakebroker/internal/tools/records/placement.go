@@ -67,7 +67,8 @@ type placedKey struct {
 // Add takes a record of the topic.
 func (k *Placement) Add(r *consumer.Record) {
 	at := placedKey{string(r.Key), r.Partition}
-	if len(r.Key) == 0 || k.Partitions < 2 || k.seen[at] || len(k.seen) == maxSampledKeys {
+	showsNothing := len(r.Key) == 0 || k.Partitions < 2 || k.seen[at]
+	if showsNothing || len(k.seen) == maxSampledKeys {
 		return
 	}
 	if k.seen == nil {
