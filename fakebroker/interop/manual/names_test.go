@@ -143,7 +143,10 @@ func TestNamesExist(t *testing.T) {
 				}
 			}
 			for _, problem := range checkCommands(t, span[1]) {
-				t.Errorf("%s: %s", p.name, problem)
+				// The upgrade step for a removed flag has to name it with its command.
+				if _, flag, _ := strings.Cut(problem, " has no flag "); !foreign[flag] {
+					t.Errorf("%s: %s", p.name, problem)
+				}
 			}
 		}
 	}
