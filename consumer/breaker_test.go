@@ -313,3 +313,19 @@ func giveDeadLetterTopic(t *testing.T, cl *client.Client) {
 	require.NoError(t, err)
 	configure(t, cl, "errors.deadletterqueue.topic.name", "dlq.orders")
 }
+
+// The owner of the retry topic gets the failures of all members, and sees only its own successes.
+func TestTheRetriesOfOtherMembersDoNotOpenTheBreaker(t *testing.T) {
+	wiretest.LongTest(t)
+	withFleet(t, 6, func(t *testing.T, fl *fleet) {
+		w := &picky{isBad: oneIn(17)}
+		for range 3 {
+			running(t, fl.member(quiet), w.handle, toDeadTopic, consumer.RetryTopic("retry", time.Minute))
+		}
+		time.Sleep(30 * time.Second)
+		tr := fl.steadyLoad(51, 0)
+		tr.flow(3*time.Minute, nil)
+		time.Sleep(70 * time.Second)
+		require.Equal(t, tr.sent/17, len(fl.all("dead")))
+	}, withDeadTopic, fakebroker.Topic("retry", 1))
+}

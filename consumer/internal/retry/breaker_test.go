@@ -149,11 +149,16 @@ func TestASuccessThatComesAgainIsNotCounted(t *testing.T) {
 	require.Equal(t, weight, s.Breakers.byTopic[""].excess)
 }
 
-func TestAMemberHasCountedOnlyAsManyRetriesAsItHasSent(t *testing.T) {
-	var s State
-	require.False(t, s.Breakers.Returned(""))
-	s.Decide(noon, &Policy{Attempts: 1, Topics: []Topic{{Name: "retry"}}}, plain, []Failure{plain, plain}, make([]Record, 2))
-	require.Equal(t, []bool{true, true, false}, []bool{s.Breakers.Returned(""), s.Breakers.Returned(""), s.Breakers.Returned("")})
+func TestRetriesCountOnlyForAMemberWithoutASampleOfTheirTopic(t *testing.T) {
+	x := rig{now: noon}
+	x.fail(1, Record{Stage: 1})
+	x.succeed(1)
+	require.False(t, x.Breakers.Returned(""), "it reads only retries")
+	x.fail(1, Record{})
+	require.False(t, x.Breakers.Returned(""), "it has seen only an outage")
+	x.succeed(100)
+	x.fail(1, Record{})
+	require.True(t, x.Breakers.Returned(""))
 }
 
 func TestEachValueOfAListHasOneMeaning(t *testing.T) {
