@@ -56,12 +56,13 @@ func (r *run) isRight() bool {
 }
 
 func (r *run) measureResults(o *outcome.Outcome) {
+	model, results := r.graph.compared(r.graph.rows), r.graph.compared(r.output.results)
 	if r.graph.isTable { // only its final rows are promised: JoinForeign, for example, skips overtaken changes
-		different, all := differentRows(r.graph.rows, r.output.results)
+		different, all := differentRows(model, results)
 		o.Set(wrongRows, float64(different))
 		o.Wrong = float64(different) / float64(max(all, 1))
 	} else {
-		compareStreams(o, withoutNulls(r.graph.rows), withoutNulls(r.output.results))
+		compareStreams(o, withoutNulls(model), withoutNulls(results))
 	}
 
 	for _, count := range r.graph.derived {
@@ -103,7 +104,7 @@ func countContents(rows []row) map[content]int {
 }
 
 func (r *run) measureDelays(inputEnd time.Duration) {
-	results, since := r.output.results, r.output.since
+	results, since := r.graph.compared(r.output.results), r.output.since
 	if len(results) == 0 {
 		return
 	}
