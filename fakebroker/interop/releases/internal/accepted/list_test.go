@@ -19,7 +19,8 @@ var timesAndLoads = []string{
 func TestNoPriceExcusesLostWrongOrFailedRecords(t *testing.T) {
 	for _, p := range Prices {
 		for _, measure := range p.Measures {
-			assert.True(t, slices.Contains(timesAndLoads, measure), "%s: %q is no time or load", p.Name, measure)
+			isBounded := measure == goodDeadLetters && p.hasBound() // a redrive brings those back
+			assert.True(t, isBounded || slices.Contains(timesAndLoads, measure), "%s: %q is no time or load", p.Name, measure)
 		}
 	}
 }

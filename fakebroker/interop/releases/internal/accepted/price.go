@@ -1,11 +1,13 @@
 // Package accepted lists the prices: the delays and loads that a change since the last release adds on purpose.
 // upgrading.md must explain each. The comparison counts a seed that a price explains, and does not flag it.
 //
-// A price may excuse only a time or a load, and needs a bound or a remedy. A lost, wrong or failed record is a failure:
-// mend it, or see fakebroker/internal/sim/known.
+// A price may excuse only a time, a load or dead letters, and needs a bound or a remedy. Dead letters need a bound. A lost,
+// wrong or failed record is a failure: mend it, or see fakebroker/internal/sim/known.
 package accepted
 
 import "slices"
+
+const goodDeadLetters = "good records that are dead letters"
 
 // Price is a change that was made on purpose.
 type Price struct {

@@ -133,7 +133,7 @@ var mended = []bound{{
 	Only:    "partitions=2,topics=3,fromLatest=true,records=150,history=5,slow=7.5s,slow.requests=records,past=committed",
 	Measure: "live records that Latest skips", AtMost: 0,
 }, {
-	Cause: "a new owner skips the finished records, and lacks the evidence against the bad ones",
+	Cause: "a new owner skips the finished records, and takes the bad ones for an outage",
 	Area:  "consumer", Seed: 210061,
 	Only:    "records=550,keys=60,poison=0.07,deploy=true,deploy.at=0.87",
 	Measure: "seconds of the longest delay", AtMost: 100,

@@ -71,18 +71,18 @@ func (p *pod) withIsolation(list []consumer.Option) []consumer.Option {
 
 // upgradeRun adds the steps for Run and RunBatches. set has the names of the options that the program has chosen.
 func (p *pod) upgradeRun(list []consumer.RunOption, set []string) []consumer.RunOption {
-	needEvidence := p.unmarked()
+	unmarked := p.unmarked()
 	if p.is("share") && p.schemas != nil {
-		needEvidence += p.undecodable()
+		unmarked += p.undecodable()
 	}
 	hasLimit := slices.Contains(set, "DeadLettersPerMinute")
-	if !hasLimit && needEvidence > len(p.items)/12 {
+	if !hasLimit && unmarked > len(p.items)/12 {
 		list, hasLimit = with(list, "DeadLettersPerMinute(0)", consumer.DeadLettersPerMinute(0)), true
 	}
 
 	if p.is("share") && !hasLimit {
 		add := step[consumer.RunOption]
-		if needEvidence > 0 { // with bad jobs, the last release needs it too
+		if unmarked > 0 { // with bad jobs, the last release needs it too
 			add = with
 		}
 		list = add(list, "DeadLetter", consumer.DeadLetter(deadLetterTopic))
