@@ -329,3 +329,30 @@ func TestTheRetriesOfOtherMembersDoNotOpenTheBreaker(t *testing.T) {
 		require.Equal(t, tr.sent/17, len(fl.all("dead")))
 	}, withDeadTopic, fakebroker.Topic("retry", 1))
 }
+
+// A member has seen both topics fail and succeed. Then it loses one of them, and may keep the retries of that one.
+func TestAnOldSuccessDoesNotKeepTheBreakerOfRetriesClosed(t *testing.T) {
+	wiretest.LongTest(t)
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		down := time.Now().Add(3 * time.Minute)
+		handle := func(ctx context.Context, r consumer.Record) error {
+			if time.Now().After(down) || (r.Offset == 0 && consumer.Attempt(ctx) == 1) {
+				return errWrite
+			}
+			return nil
+		}
+		join := func() {
+			running(t, fl.member(quiet, consumer.Topics("orders", "refunds"), consumer.Assignors("cooperative-sticky")), handle,
+				toDeadTopic, consumer.RetryTopic("retry", 10*time.Second))
+		}
+		var senders sync.WaitGroup
+		for _, topic := range []string{"orders", "refunds"} {
+			senders.Go(func() { sendSteadily(t, fl.cl, topic, 10, 290) })
+		}
+		join()
+		time.Sleep(time.Minute)
+		join()
+		senders.Wait()
+		require.LessOrEqual(t, len(fl.all("dead")), 2*(10+20), "two members have ten to open a breaker, and ten a minute")
+	}, withDeadTopic, fakebroker.Topic("retry", 2), fakebroker.Topic("refunds", 1))
+}

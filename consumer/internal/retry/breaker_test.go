@@ -38,7 +38,7 @@ func (x *rig) fail(n int, r Record) (dead int) {
 	return dead
 }
 
-func (x *rig) succeed(n int) { x.Breakers.CountSuccesses("", n, false) }
+func (x *rig) succeed(n int) { x.Breakers.CountSuccesses(x.now, Record{}, n) }
 
 // retryFor tries a counted record in each second, and returns how often that has made a dead letter.
 func (x *rig) retryFor(d time.Duration) (dead int) {
@@ -68,7 +68,7 @@ func TestOnlyLaterSuccessesOfItsTopicCloseABreaker(t *testing.T) {
 	require.Equal(t, 20, x.fail(100, Record{}))
 	require.Equal(t, 5, x.fail(5, Record{Topic: "other"}))
 
-	x.Breakers.CountSuccesses("other", 1<<20, false)
+	x.Breakers.CountSuccesses(noon, Record{Topic: "other"}, 1<<20)
 	x.succeed(819) // eight of the twenty have taken their weight off
 	require.Zero(t, x.fail(1, Record{Counted: true}))
 	x.succeed(1)
@@ -79,7 +79,7 @@ func TestAFailedRecordThatSucceedsTakesItsWeightOff(t *testing.T) {
 	x := rig{now: noon}
 	x.fail(100, Record{})
 	for range 92 {
-		x.Breakers.CountSuccesses("", 1, true)
+		x.Breakers.CountSuccesses(noon, Record{Counted: true}, 1)
 	}
 	require.False(t, x.Breakers.Loaded())
 }
@@ -149,16 +149,17 @@ func TestASuccessThatComesAgainIsNotCounted(t *testing.T) {
 	require.Equal(t, weight, s.Breakers.byTopic[""].excess)
 }
 
-func TestRetriesCountOnlyForAMemberWithoutASampleOfTheirTopic(t *testing.T) {
+func TestARetryCountsAgainUnlessNewRecordsHaveSucceededSince(t *testing.T) {
 	x := rig{now: noon}
-	x.fail(1, Record{Stage: 1})
-	x.succeed(1)
-	require.False(t, x.Breakers.Returned(""), "it reads only retries")
 	x.fail(1, Record{})
-	require.False(t, x.Breakers.Returned(""), "it has seen only an outage")
+	require.False(t, x.Breakers.Returned("", noon), "the member has seen only an outage")
+	x.Breakers.CountSuccesses(noon, Record{Stage: 1}, 1)
+	require.False(t, x.Breakers.Returned("", noon), "it reads only retries")
 	x.succeed(100)
-	x.fail(1, Record{})
-	require.True(t, x.Breakers.Returned(""))
+
+	topics := []Topic{{Delay: time.Minute}, {Delay: time.Hour}}
+	require.True(t, x.Breakers.Returned("", SentAt(topics, 2, noon.Add(61*time.Minute))))
+	require.False(t, x.Breakers.Returned("", SentAt(topics, 1, noon.Add(61*time.Minute))), "it has failed long after that success")
 }
 
 func TestEachValueOfAListHasOneMeaning(t *testing.T) {
@@ -226,7 +227,7 @@ func TestWhichRecordsAreGivenUp(t *testing.T) {
 			if d.IsDead() {
 				givenUp++
 			}
-			s.Breakers.CountSuccesses("", c.successes, false)
+			s.Breakers.CountSuccesses(noon, Record{}, c.successes)
 		}
 		require.Equal(t, c.givenUp, givenUp, name)
 	}

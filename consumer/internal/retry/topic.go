@@ -34,6 +34,14 @@ func CheckTopics(topics []Topic, deadLetter string) error {
 	return nil
 }
 
+// SentAt returns about when a record has gone to its first retry topic, if it is due after that many of them.
+func SentAt(topics []Topic, stage int, due time.Time) time.Time {
+	for _, t := range topics[:min(stage, len(topics))] {
+		due = due.Add(-t.Delay)
+	}
+	return due
+}
+
 // TopicFor returns the retry topic with the longest delay that fits into wait, or else the one with the shortest delay.
 func TopicFor(topics []Topic, wait time.Duration) Topic {
 	topics = slices.SortedFunc(slices.Values(topics), func(a, b Topic) int { return cmp.Compare(a.Delay, b.Delay) })
