@@ -14,6 +14,9 @@ import (
 // a longer time than any pause of a producer that then sends old records. A Join with t itself never finds a row that has
 // expired by the time of its record.
 //
+// A quiet partition keeps its rows if older records may still need them: if a window, Process or Delay comes before t or
+// before one of its joins, or if a join follows a repartition under [ArrivalOrder].
+//
 // Expire is for the tables of Table, Count and Fold. Tables that are made from them lose their rows with them. You may
 // add Expire to a table that has rows, change it, or remove it.
 //

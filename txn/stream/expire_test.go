@@ -224,17 +224,65 @@ func TestASlowImportKeepsItsRows(t *testing.T) {
 	})
 }
 
+// A window sends its result long after that result's time, although all inputs are caught up.
+func TestTheClockExpiresNoRowThatAWindowStillNeeds(t *testing.T) {
+	count := func(n int64, _ string) int64 { return n + 1 }
+	for _, route := range []string{"direct", "repartitioned"} {
+		t.Run("a join/"+route, func(t *testing.T) {
+			inCluster(t, 1, func(t *testing.T, c *cluster) {
+				app := stream.New("app")
+				rows := textsOf(app, "rows").Table("rows").Expire(3 * time.Minute)
+				windows := stream.Window(textsOf(app, "in"), "w", stream.Windows{Size: 5 * time.Minute, Idle: time.Minute}, count)
+				if route == "repartitioned" {
+					windows = windows.Repartition("again")
+				}
+				joined := stream.Join(windows, rows, func(_ stream.Windowed[int64], row *string) (string, bool) { return "", row != nil })
+				found := joined.Count("found")
+				c.run(app)
+				c.sendAt("rows", "k0", "row", time.Now())
+				time.Sleep(20 * time.Second)
+				c.sendAt("in", "k0", "v", time.Now())
+				time.Sleep(8 * time.Minute)
+				require.Equal(t, 1, c.rowsLeft(found))
+			})
+		})
+	}
+
+	t.Run("a total", func(t *testing.T) {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			app := stream.New("app")
+			total := stream.Window(textsOf(app, "in"), "w", stream.Windows{Size: time.Minute}, count).Count("total").Expire(10 * time.Minute)
+			c.run(app)
+			for range 5 {
+				c.sendAt("in", "k0", "v", time.Now())
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(15 * time.Minute)
+			c.sendAt("in", "other", "v", time.Now())
+			time.Sleep(20 * time.Second)
+			windows, _, err := total.Get(t.Context(), "k0")
+			require.NoError(t, err)
+			require.EqualValues(t, 5, windows)
+		})
+	})
+}
+
 // The table's input is caught up long before the stream's backlog is fetched.
 func TestTheClockExpiresNoRowThatABacklogOfAJoinNeeds(t *testing.T) {
+	copied := func(rows textTable) textTable { return rows.Changes().Repartition("again").Table("copy") }
 	for name, joined := range map[string]func(textTable) textTable{
 		"the table": func(rows textTable) textTable { return rows },
 		"a derived table": func(rows textTable) textTable {
 			return stream.MapTable(rows, "copy", func(_, v string) (string, bool) { return v, true })
 		},
-		"after a repartition": func(rows textTable) textTable { return rows.Changes().Repartition("again").Table("copy") },
+		"after a repartition": copied,
+		"ArrivalOrder":        copied,
 	} {
 		t.Run(name, func(t *testing.T) {
-			app := stream.New("app")
+			app, changes := stream.New("app"), 2 // the row expires after the backlog
+			if name == "ArrivalOrder" {
+				app, changes = stream.New("app", stream.ArrivalOrder()), 1
+			}
 			rows := textsOf(app, "rows").Table("rows").Expire(time.Minute)
 			rows.Changes().To("changes")
 			stream.Join(textsOf(app, "in"), joined(rows), inner).To("out")
@@ -257,7 +305,7 @@ func TestTheClockExpiresNoRowThatABacklogOfAJoinNeeds(t *testing.T) {
 			r.fetch = 4
 			work()
 			require.Equal(t, 1000, len(r.read("out", 0)))
-			require.Len(t, r.read("changes", 0), 2, "the row expires after the backlog")
+			require.Len(t, r.read("changes", 0), changes)
 		})
 	}
 }

@@ -1,5 +1,7 @@
 package machine
 
+import "slices"
+
 // Expiry deletes the rows of a table that have reached its MaxAge. They are in the index by their own times, so it
 // needs no changelog. A nil Expiry does nothing.
 //
@@ -19,14 +21,35 @@ func (st *StageTask) Expiry(n *Node, s *Store, expire func(key []byte, at int64)
 	table, clock := st.Table(s), st.Clock(n)
 	e := &Expiry{lag: -1}
 	st.Keep(s, &clock.Seen, &clock.Now, &e.lag)
-	e.schedule = st.Schedule(Schedule{Node: n, Table: table, Clock: clock, Delay: s.MaxAge, Timers: true, expiry: e,
-		Fire: func(key []byte, time int64) { expire(key, time+s.MaxAge) },
+	e.schedule = st.Schedule(Schedule{Node: n, Table: table, Clock: clock, Delay: s.MaxAge, expiry: e,
+		Timers: st.task.layout.Plan.expiresByClock(n),
+		Fire:   func(key []byte, time int64) { expire(key, time+s.MaxAge) },
 		// The operators after the table still have the row. So it stays, and expires again later.
 		Skip: func(key []byte, time int64) {
 			value, _ := table.Get(key)
 			table.Put(key, append([]byte{}, value...), max(time+s.MaxAge, clock.Seen, st.Now()-e.knownLag()))
 		}})
 	return e
+}
+
+// expiresByClock reports whether inputs that are caught up show that no older record needs the rows of a table. They do not
+// if a window or a timer may hold such a record back. Nor do they for a join in a later stage that does not sort the deletes
+// among its records. Such a table follows only its records.
+func (p *Plan) expiresByClock(table *Node) bool {
+	endsStage := func(n *Node) bool { return p.reads[n.ID] != nil }
+	for _, reader := range p.nodes {
+		isReader := func(n *Node) bool { return n == reader }
+		holdsBack := func(n *Node) bool { return (sendsAtClose(n) || n.HasTimers) && p.follows(n, isReader, nil) }
+		isJoin := reader.Lookup != nil && p.follows(table, isReader, nil)
+		switch {
+		case reader != table && !isJoin:
+		case slices.ContainsFunc(p.nodes, holdsBack):
+			return false
+		case isJoin && p.ArrivalOrder && !p.follows(table, isReader, endsStage):
+			return false
+		}
+	}
+	return true
 }
 
 // Before deletes the rows that have expired by the time of a record, before that is processed.

@@ -168,7 +168,7 @@ func (t *Task) Problems(now int64) (list []Problem) {
 				return in.lastFetchedAt > now-quietAfter || in.readAt < now-quietAfter
 			}
 			_, wall := s.wallDelay()
-			exempt := wall || s.Silent
+			exempt := wall || s.Silent || s.expiry != nil
 			if exempt || s.next()+s.Delay > now-quietAfter || slices.ContainsFunc(s.Clock.inputs, active) {
 				continue
 			}
