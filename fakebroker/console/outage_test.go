@@ -34,3 +34,20 @@ func TestPartitionsAreOfflineWhenNoControllerCanSaySo(t *testing.T) {
 		}, fakebroker.Brokers(3))
 	}
 }
+
+// That broker keeps responding, with metadata in which all is well.
+func TestTheConsoleLeavesABrokerThatIsCutOffFromTheQuorum(t *testing.T) {
+	for _, broker := range []string{"1", "2", "3"} {
+		bubble(t, func(s *site) {
+			watching := s.with()
+			require.Zero(s, api[totals](watching, "/cluster").Lacking)
+			s.post(303, "/cluster", "do", "Split "+broker)
+			for range 6 {
+				time.Sleep(5 * time.Second)
+				api[totals](watching, "/cluster")
+			}
+			sum := api[totals](watching, "/cluster")
+			require.Positive(s, sum.Offline+sum.Lacking, "broker %s", broker)
+		}, fakebroker.Brokers(3))
+	}
+}

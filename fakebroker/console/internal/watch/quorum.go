@@ -21,17 +21,33 @@ func (w *Watcher) pollQuorum(ctx context.Context) time.Duration {
 	if err == nil {
 		q, err = quorumOf(resp)
 	}
+	isRefused := errors.Is(err, client.ErrUnsupportedVersion) || errors.Is(err, errcode.ClusterAuthorizationFailed)
 	w.update(func(s *State) {
 		if err != nil {
 			s.Quorum.Problem = problem(err)
+			if !isRefused {
+				s.nextSource()
+			}
 			return
 		}
 		s.Events, s.Quorum = remember(s.Events, quorumEvents(s.Quorum, q, time.Now())...), q
 	})
-	if errors.Is(err, client.ErrUnsupportedVersion) || errors.Is(err, errcode.ClusterAuthorizationFailed) {
+	if isRefused {
 		return idleTimeout
 	}
 	return time.Second
+}
+
+// nextSource takes the metadata from the next broker that runs. One that is cut off from the quorum still responds, but with
+// what it knew before.
+func (s *State) nextSource() {
+	at := slices.IndexFunc(s.Brokers, func(b Broker) bool { return s.source != nil && b.ID == *s.source })
+	for _, b := range slices.Concat(s.Brokers[at+1:], s.Brokers[:at+1]) {
+		if b.State == Running {
+			s.source = &b.ID
+			return
+		}
+	}
 }
 
 func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {
