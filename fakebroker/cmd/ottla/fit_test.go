@@ -56,12 +56,7 @@ func TestATombstoneReachesThePartitionOfItsRow(t *testing.T) {
 				rows, tombstones := rowsAndTombstones(by, keys)
 				v.must("", "topics create -c cleanup.policy=compact "+topic+":6")
 				v.must(rows, "produce --input jsonl "+topic)
-				command := "produce --input jsonl " + topic
-				if keys == 1 && name != "java" { // one key shows no partitioner
-					v.refuses(tombstones, command, "-p")
-					command += " --partitioner " + name
-				}
-				v.must(tombstones, command)
+				v.must(tombstones, "produce --input jsonl "+topic)
 				require.Len(t, v.places(topic), keys, topic)
 			}
 		}

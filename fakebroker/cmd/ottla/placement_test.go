@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
@@ -47,8 +48,9 @@ func TestTombstonesFindTheirRowsAmongOtherKeys(t *testing.T) {
 				for i := range 7 {
 					key, command := fmt.Sprint("user", i+1), "produce users --input jsonl"
 					if c.refuses && partitionAmong(3, partition.Default, key) != partitionAmong(3, partition.Librdkafka, key) {
-						v.refuses(tombstone(key), command, "--partitioner")
-						command += " --partitioner librdkafka"
+						flag := fmt.Sprint(" -p ", partitionAmong(3, partition.Librdkafka, key))
+						v.refuses(tombstone(key), command, "write to that one with 'ottla produce -p'")
+						command += flag
 					}
 					v.must(tombstone(key), command)
 				}
@@ -195,4 +197,36 @@ func TestAGuessOfThePartitionerIsReported(t *testing.T) {
 		v.refuses(dump, "produce narrow --input jsonl", "--partitioner librdkafka")
 		require.Contains(t, v.must(dump, "produce narrow --input jsonl --repartition").errs, "--partitioner librdkafka")
 	})
+}
+
+func TestAFewKeysThatAllFitOnePartitionerAreNotSplit(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must(numberedRows("user", 6), "produce users -k : --partitioner librdkafka")
+		require.Contains(t, v.must(numberedRows("user", 7), "produce users -k :").errs, "uses that of librdkafka")
+		require.Len(t, v.places("users"), 7)
+	}, fakebroker.Topic("users", 2))
+}
+
+func TestATombstoneIsRefusedIfTheSampleFails(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must(numberedRows("user", 60), "produce users -k : --partitioner librdkafka")
+		v.k.Inject(fault.Fetch().Hang())
+		v.refuses(tombstone("user1"), "produce users --input jsonl", "may miss its row")
+		require.Contains(t, v.must("user1:w\n", "produce users -k :").errs, "cannot read where topic users has its keys")
+	}, fakebroker.Topic("users", 6))
+}
+
+func TestTheRefusalOnAGrownTopicNamesThePartitionOfTheRow(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must(numberedRows("user", 12), "produce grown -k : --partitioner java")
+		v.must("", "topics alter grown -p 6 -y")
+		for i := range 12 {
+			key := fmt.Sprint("user", i+1)
+			if row := partitionAmong(3, partition.Default, key); row != partitionAmong(6, partition.Default, key) {
+				v.refuses(tombstone(key), "produce grown --input jsonl", fmt.Sprint("has a value of it in partition ", row))
+				v.must(tombstone(key), fmt.Sprint("produce grown --input jsonl -p ", row))
+			}
+		}
+		require.Len(t, v.places("grown"), 12)
+	}, fakebroker.Topic("grown", 3))
 }

@@ -156,3 +156,17 @@ func TestProduceDoesNotFenceTheOwnerOfAPropertiesFile(t *testing.T) {
 		require.Equal(t, "service\nb\n", v.must("", "consume orders -e").out)
 	}, fakebroker.Topic("orders", 1))
 }
+
+func TestATerminalThatOnlyLooksDoesNotMakeAGroupTheCommands(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		v.must("a\nb\n", "produce orders")
+		v.must("", "groups reset-offsets billing --topic orders --to-offset 1 -y")
+		looked := make(chan outcome)
+		go func() { looked <- v.within(time.Minute, "", "consume orders -g billing -X enable.auto.commit=false") }()
+		time.Sleep(10 * time.Second)
+		second := v.within(10*time.Second, "", "consume orders -g billing")
+		<-looked
+		require.Equal(t, cli.ExitFailed, second.code)
+		require.Equal(t, []string{"orders-0@1 "}, v.commits("billing"))
+	}, fakebroker.Topic("orders", 1))
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // The errors of Fit.Check match one of these. The caller adds how to write the record on purpose.
@@ -63,7 +64,7 @@ func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 	}
 	sample, err := f.source.sampleKeys(ctx, f.shape)
 	keys := sample.placement()
-	name = cmp.Or(keys.Name(), "java")
+	name = cmp.Or(keys.Name(), keys.fitsAll(), "java")
 	f.Partitioner, f.IsKnown = PartitionerNamed(name), keys.Name() != ""
 	f.rows = sample.rows()
 	switch {
@@ -73,6 +74,9 @@ func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 		f.guess, f.isCompacted = name, f.lookUpCompaction(ctx)
 	case err != nil && ctx.Err() == nil:
 		f.warn("cannot read where topic %s has its keys, so new ones get Java's partitioner: %v", f.shape.Name, err)
+		if !errors.Is(err, errcode.TopicAuthorizationFailed) { // a later run may see the keys, so a tombstone can wait
+			f.guess, f.warnedOfGuess = name, true
+		}
 	}
 	return ""
 }

@@ -134,6 +134,14 @@ func (k *Placement) showsOne() bool { return k.Name() != "" && !k.isMixed() }
 // fitsJava reports whether Java's partitioner explains all keys, however few they are.
 func (k *Placement) fitsJava() bool { return k.hits[0] == len(k.seen) }
 
+// fitsAll returns the name of the first partitioner that does so, or "".
+func (k *Placement) fitsAll() string {
+	if best := k.best(); k.hits[best] == len(k.seen) {
+		return partitioners[best].name
+	}
+	return ""
+}
+
 // keySample is what the last and the first records of a topic's partitions show.
 type keySample struct {
 	values, all Placement // without and with the tombstones

@@ -80,8 +80,8 @@ func explainMisfit(err error, cure string) error {
 	case errors.Is(err, browse.ErrMisplaced):
 		return fmt.Errorf("%w: add --repartition to let the keys decide, or --keep-partitions", err)
 	case errors.Is(err, browse.ErrUnplaced):
-		return fmt.Errorf("%w\nottla: name that of the key's writer: add --partitioner java, librdkafka or sarama. "+
-			"'ottla produce' also takes a partition with -p", err)
+		return fmt.Errorf("%w\nottla: if a partition has a value of it, write to that one with 'ottla produce -p'. "+
+			"Otherwise name the partitioner of the key's writer: add --partitioner java, librdkafka or sarama", err)
 	case errors.Is(err, browse.ErrSchema):
 		return fmt.Errorf("%w\nottla: %s. To write it as it is, add --no-schema-check", err, cure)
 	}
