@@ -10,12 +10,12 @@ import (
 // row, so Count and Fold begin again. Changes has a null, with the time at which the row expired.
 //
 // The time is event time: a row is deleted when a record with a value takes the table's partition past it. While no
-// record comes, that time runs on with the clock, once the inputs of the table and of its joins are caught up. So choose
-// a longer time than any pause of a producer that then sends old records. A Join with t itself never finds a row that has
-// expired by the time of its record.
+// record comes, that time runs on with the clock, once the inputs of the table and of its joins are caught up. So add
+// the longest delay of a producer of those inputs. A Join with t itself never finds a row that has expired by the time of
+// its record.
 //
-// A quiet partition keeps its rows if older records may still need them: if a window, Process or Delay comes before t or
-// before one of its joins, or if a join follows a repartition under [ArrivalOrder].
+// The clock deletes no rows if a window, Process, Delay or another Expire sends results to t or to anything after it, or
+// if t sends its changes to a window. Nor does it if a join follows a repartition under [ArrivalOrder].
 //
 // Expire is for the tables of Table, Count and Fold. Tables that are made from them lose their rows with them. You may
 // add Expire to a table that has rows, change it, or remove it.

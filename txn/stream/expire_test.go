@@ -248,6 +248,21 @@ func TestTheClockExpiresNoRowThatAWindowStillNeeds(t *testing.T) {
 		})
 	}
 
+	t.Run("a join of tables", func(t *testing.T) {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			app := stream.New("app")
+			rows := textsOf(app, "rows").Table("rows").Expire(40 * time.Second)
+			last := stream.Window(textsOf(app, "in"), "w", stream.Windows{Size: 30 * time.Second, Idle: 20 * time.Second}, count).Table("last")
+			both := func(w *stream.Windowed[int64], row *string) (string, bool) { return "", w != nil && row != nil }
+			found := stream.JoinTables(last, rows, "j", both).Changes().Count("found")
+			c.run(app)
+			c.sendAt("rows", "k0", "row", time.Now())
+			c.sendAt("in", "k0", "v", time.Now())
+			time.Sleep(150 * time.Second)
+			require.Equal(t, 1, c.rowsLeft(found))
+		})
+	})
+
 	t.Run("a total", func(t *testing.T) {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {
 			app := stream.New("app")
@@ -264,6 +279,47 @@ func TestTheClockExpiresNoRowThatAWindowStillNeeds(t *testing.T) {
 			require.NoError(t, err)
 			require.EqualValues(t, 5, windows)
 		})
+	})
+}
+
+// After a stop, the rows of both tables are due by the clock at once.
+func TestTheClockExpiresNoRowThatAnotherExpiryStillNeeds(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app := stream.New("app")
+		rows := textsOf(app, "rows").Table("rows").Expire(time.Minute)
+		carts := textsOf(app, "in").Table("carts").Expire(30 * time.Second)
+		abandoned := stream.Map(carts.Changes(), func(r stream.Record[string, string], emit func(string)) error {
+			if r.Null {
+				emit("abandoned")
+			}
+			return nil
+		})
+		found := stream.Join(abandoned, rows, inner).Count("found")
+		c.sendAt("rows", "k0", "row", time.Now())
+		c.sendAt("in", "k0", "cart", time.Now())
+		c.runFor(app, 10*time.Second)
+		time.Sleep(90 * time.Second)
+		c.run(app)
+		time.Sleep(20 * time.Second)
+		require.Equal(t, 1, c.rowsLeft(found))
+	})
+}
+
+func TestTheClockClosesNoWindowByAnExpiry(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app := stream.New("app")
+		changes := stream.Map(textsOf(app, "in").Table("rows").Expire(time.Minute).Changes(),
+			func(_ stream.Record[string, string], emit func(string)) error { emit("change"); return nil })
+		windows := stream.Window(changes, "w", stream.Windows{Size: 5 * time.Second, Grace: time.Second},
+			func(n int64, _ string) int64 { return n + 1 }).Count("windows")
+		c.run(app)
+		c.sendAt("in", "old", "v", time.Now())
+		paused := time.Now().Add(40 * time.Second)
+		time.Sleep(65 * time.Second)
+		c.sendAt("in", "k0", "v", paused)
+		c.sendAt("in", "end", "v", time.Now())
+		time.Sleep(10 * time.Second)
+		require.Equal(t, 1, c.rowsLeft(windows))
 	})
 }
 

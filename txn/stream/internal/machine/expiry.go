@@ -32,20 +32,23 @@ func (st *StageTask) Expiry(n *Node, s *Store, expire func(key []byte, at int64)
 	return e
 }
 
-// expiresByClock reports whether inputs that are caught up show that no older record needs the rows of a table. They do not
-// if a window or a timer may hold such a record back. Nor do they for a join in a later stage that does not sort the deletes
-// among its records. Such a table follows only its records.
+// expiresByClock reports whether the clock may delete the rows of a table, once the inputs are caught up. Those say nothing of
+// the older records that a window, a timer or another expiry has yet to send, so none may reach the table or anything after it.
+// Nor may the deletes close a window, or overtake the records of a join in a later stage that does not sort.
 func (p *Plan) expiresByClock(table *Node) bool {
-	endsStage := func(n *Node) bool { return p.reads[n.ID] != nil }
-	for _, reader := range p.nodes {
-		isReader := func(n *Node) bool { return n == reader }
-		holdsBack := func(n *Node) bool { return (sendsAtClose(n) || n.HasTimers) && p.follows(n, isReader, nil) }
-		isJoin := reader.Lookup != nil && p.follows(table, isReader, nil)
+	endsStage, noEnd := func(n *Node) bool { return p.reads[n.ID] != nil }, func(*Node) bool { return false }
+	expires := func(s *Store) bool { return s.MaxAge > 0 }
+	for _, after := range p.nodes {
+		isIt := func(n *Node) bool { return n == after }
+		sendsLate := func(n *Node) bool {
+			holds := sendsAtClose(n) || n.HasTimers || slices.ContainsFunc(n.Stores, expires)
+			return n != table && holds && p.reaches(n, after, noEnd)
+		}
 		switch {
-		case reader != table && !isJoin:
-		case slices.ContainsFunc(p.nodes, holdsBack):
+		case after != table && !p.follows(table, isIt, nil):
+		case slices.ContainsFunc(p.nodes, sendsLate), isWindow(after) && p.reaches(table, after, noEnd):
 			return false
-		case isJoin && p.ArrivalOrder && !p.follows(table, isReader, endsStage):
+		case after.Lookup != nil && p.ArrivalOrder && !p.follows(table, isIt, endsStage):
 			return false
 		}
 	}
