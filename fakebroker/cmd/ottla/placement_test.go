@@ -207,10 +207,13 @@ func TestAFewKeysThatAllFitOnePartitionerAreNotSplit(t *testing.T) {
 	}, fakebroker.Topic("users", 2))
 }
 
-func TestATombstoneIsRefusedIfTheSampleFails(t *testing.T) {
+func TestNoRowIsReplacedIfTheSampleFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, v virtual) {
 		v.must(numberedRows("user", 60), "produce users -k : --partitioner librdkafka")
+		v.must("", "topics create table:6 -c cleanup.policy=compact")
+		v.must(numberedRows("user", 60), "produce table -k : --partitioner librdkafka")
 		v.k.Inject(fault.Fetch().Hang())
+		v.refuses("user1:w\n", "produce table -k :", "try again")
 		v.refuses(tombstone("user1"), "produce users --input jsonl", "may miss its row")
 		require.Contains(t, v.must("user1:w\n", "produce users -k :").errs, "cannot read where topic users has its keys")
 	}, fakebroker.Topic("users", 6))

@@ -33,9 +33,11 @@ type Fit struct {
 	source Source
 	shape  partition.Topic
 	rows   map[string][]int32 // the partitions in which the sample has a value of a key
-	// guess names Partitioner if the topic has keys that show no single one. Only then is isCompacted looked up.
+	// guess names Partitioner if the topic has keys that show no single one. Only then, or with isUnread, is
+	// isCompacted looked up.
 	guess                      string
 	isCompacted, warnedOfGuess bool
+	isUnread                   bool // the sample has failed, although the user may read the topic
 	key, value                 subjectCheck
 	warn                       func(format string, args ...any)
 }
@@ -74,8 +76,8 @@ func (f *Fit) FindPartitioner(ctx context.Context) (name string) {
 		f.guess, f.isCompacted = name, f.lookUpCompaction(ctx)
 	case err != nil && ctx.Err() == nil:
 		f.warn("cannot read where topic %s has its keys, so new ones get Java's partitioner: %v", f.shape.Name, err)
-		if !errors.Is(err, errcode.TopicAuthorizationFailed) { // a later run may see the keys, so a tombstone can wait
-			f.guess, f.warnedOfGuess = name, true
+		if !errors.Is(err, errcode.TopicAuthorizationFailed) { // a later run may see the keys, so a row can wait
+			f.isUnread, f.isCompacted = true, f.lookUpCompaction(ctx)
 		}
 	}
 	return ""
@@ -115,6 +117,10 @@ func (f *Fit) checkPlaceable(r *producer.Record) error {
 	_, named := r.Partition()
 	rows := f.rows[string(r.Key)]
 	isHashed := !named && len(r.Key) > 0
+	replacesRow := r.Value == nil || f.isCompacted
+	if isHashed && f.isUnread && replacesRow {
+		return fmt.Errorf("%w: the keys of topic %s could not be read, so this record may miss its row; try again", ErrUnplaced, f.shape.Name)
+	}
 	if !isHashed || (rows == nil && f.guess == "") {
 		return nil
 	}
@@ -122,7 +128,7 @@ func (f *Fit) checkPlaceable(r *producer.Record) error {
 	to := f.Partitioner.Partition(&f.shape, r.Key, r.Value)
 	elsewhere := slices.IndexFunc(rows, func(p int32) bool { return p != to })
 	switch {
-	case elsewhere >= 0 && (r.Value == nil || f.isCompacted):
+	case elsewhere >= 0 && replacesRow:
 		return fmt.Errorf("%w: topic %s has a value of it in partition %d, but this record would go to partition %d",
 			ErrUnplaced, f.shape.Name, rows[elsewhere], to)
 	case f.guess == "" || (rows != nil && elsewhere < 0):
