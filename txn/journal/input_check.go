@@ -62,14 +62,14 @@ func (in *input) start(ctx context.Context, stored position, hasNote bool) error
 		return err
 	}
 	topic := in.c.Client().Topology().Topic(in.Topic)
-	at, free := in.claim.Start()
+	at, found, free := in.claim.Start()
 	isOfTopic := topic != nil && stored.incarnation == topic.ID.String()
 	if !isOfTopic || !free || at.Offset > stored.next {
 		return nil
 	}
 
 	// If a process of v0.8.0 has written the position, the group's offset may still have its epoch.
-	in.at = stored.orEpochOf(position{incarnation: stored.incarnation, next: at.Offset, epoch: at.Epoch})
+	in.at = stored.orEpochOf(position{incarnation: stored.incarnation, next: found.Offset, epoch: found.Epoch})
 	to := consumer.Position{Offset: in.at.next, Epoch: in.at.epoch}
 	if to.Epoch < 0 || to == consumer.Position(at) {
 		return nil

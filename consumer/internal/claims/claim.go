@@ -42,9 +42,10 @@ type Claim struct {
 	Held      *Held    // set while a sender commits for the claim
 	restarted *restart // set if it has replaced a claim of the same ownership
 
-	start         where // target of a Seek that came before fetching started
-	startErr      error // error of the last attempt to find the start offset
-	startReported bool  // the application has got such an error
+	start         where    // target of a Seek that came before fetching started
+	found         position // the group's offset when fetching started
+	startErr      error    // error of the last attempt to find the start offset
+	startReported bool     // the application has got such an error
 
 	commitState  commits.Partition // see commits
 	inherited    *ledger.Filter    // see Inherited
