@@ -29,15 +29,15 @@ type flow struct {
 
 	inputs  []*input
 	derived []misfits
-	holds   time.Duration // how long timers and windows may hold a result back
-	works   time.Duration // how long the functions take for all rows
-	ends    time.Duration // with Expire: the time of that table's last record; see compared
+	holds   time.Duration  // how long timers and windows may hold a result back
+	works   time.Duration  // how long the functions take for all rows
+	ends    *time.Duration // with Expire: the time of that table's last record; see compared
 }
 
 // compared returns the rows that count. After the last record of a table with Expire, the clock deletes its rows, so later
 // results depend on how long the scenario runs.
 func (f flow) compared(rows []row) []row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return f.ends > 0 && r.time > f.ends })
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return f.ends != nil && r.time > *f.ends })
 }
 
 func from(in *input) flow {

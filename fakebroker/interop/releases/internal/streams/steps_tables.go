@@ -40,8 +40,8 @@ func (s step) fold(f flow) flow {
 		})
 	}
 
-	if len(f.rows) > 0 && f.ends == 0 {
-		f.ends = f.rows[len(f.rows)-1].time
+	if len(f.rows) > 0 && f.ends == nil {
+		f.ends = new(f.rows[len(f.rows)-1].time)
 	}
 	text := fmt.Sprintf("Fold(Expire %v)", expire)
 	return f.thenTable(name, text, foldedUntil(f.rows, last, expire), func(_ *stream.App, n node) *table {
