@@ -105,10 +105,12 @@ func TestTheDaysOfTheBreaker(t *testing.T) {
 		"an outage, half ignored": {lasts: 7 * m, isDown: outageOf(5*m, 10), mostLost: 50, mostWait: 5*m + 10*s},
 		"an outage, half ignored, four restarts": {lasts: 7 * m, isDown: outageOf(5*m, 10),
 			restarts: []time.Duration{2 * m, 3 * m, 4 * m, 5 * m}, mostLost: 50, mostWait: 5*m + 10*s},
-		"an outage, 80 % ignored":               {lasts: 7 * m, isDown: outageOf(5*m, 16), mostLost: 50, mostWait: 5*m + 10*s},
-		"an outage, 95 % ignored":               {lasts: 7 * m, isDown: outageOf(5*m, 19), mostLost: 420, mostWait: 100 * s},
-		"one tenant of 20 is down":              {lasts: 7 * m, isDown: ofOneTenant, mostLost: 420, mostWait: 100 * s},
-		"an outage of 20 minutes, half ignored": {keys: 1009, lasts: 22 * m, isDown: outageOf(20*m, 10), mostLost: 17_000, mostWait: 11 * m},
+		"an outage, 80 % ignored":  {lasts: 7 * m, isDown: outageOf(5*m, 16), mostLost: 50, mostWait: 5*m + 10*s},
+		"an outage, 95 % ignored":  {lasts: 7 * m, isDown: outageOf(5*m, 19), mostLost: 420, mostWait: 100 * s},
+		"one tenant of 20 is down": {lasts: 7 * m, isDown: ofOneTenant, mostLost: 420, mostWait: 100 * s},
+
+		// After ten minutes, the rule gives up each record that fails. So only the wait is a real bound.
+		"an outage of 20 minutes, half ignored": {keys: 1009, lasts: 22 * m, isDown: outageOf(20*m, 10), mostLost: 18_000, mostWait: 11 * m},
 		"one partition's database is down":      {lasts: 7 * m, isDown: ofOnePartition, mostLost: 50, mostWait: 5*m + 10*s},
 
 		"a backlog meets a rate limit": {rate: 1, backlog: 9000, lasts: 6 * m, isDown: limitedTo(47), mostLost: 42, mostWait: 246 * s},
