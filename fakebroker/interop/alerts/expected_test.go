@@ -54,6 +54,9 @@ var expectations = []struct {
 
 	{"poison_record bad_thousandth hung_call hot_key", "set_aside", must(key, lags), ""}, // a record is lag until it is set aside
 
+	{"hung_thousandth", "set_aside", must(key), ""},
+	{"hung_thousandth", "in_memory", must(handler, dead), ""},
+
 	{"database_down database_slow", "in_memory pipe", must(handler, dead), ""},
 	{"database_down database_slow hung_call exhausted_api", "", must(handler), ""},
 	{"limited_api", "pipe", must(handler), ""},                   // without workers, Busy is an outage
